@@ -2,6 +2,7 @@
 
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
+pub use synod_adapter::Capabilities;
 pub use synod_adapter::assumptions::{Clocks, Disks, Links};
 pub use synod_adapter::fact::{Fact, value_hash};
 pub use synod_adapter::ids::{Client, Node};

@@ -76,6 +76,7 @@
 //! `synod new-harness NAME` generates a package with a complete [`Subject`] and [`Process`].
 
 pub mod assumptions;
+mod capabilities;
 pub mod catalog;
 pub mod data_loss;
 pub mod event;
@@ -99,6 +100,7 @@ pub mod workload;
 
 #[doc(inline)]
 pub use crate::assumptions::{Clocks, Disks, Links};
+pub use crate::capabilities::Capabilities;
 #[doc(inline)]
 pub use crate::fact::Fact;
 #[doc(inline)]

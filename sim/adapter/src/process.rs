@@ -15,6 +15,7 @@ use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
 use crate::assumptions::{Clocks, Disks, Links, majorities};
+use crate::capabilities::{Capabilities, flag_methods};
 use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
@@ -408,36 +409,16 @@ pub trait Subject: Sync {
     /// Returns the codec with which simulated clients encode requests and decode replies.
     fn dialect(&self) -> &'static dyn ClientCodec;
 
+    /// Returns the engine's optional features and its thresholds.
+    ///
+    /// A subject that wraps another returns [`Capabilities::of`] that one.
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::default()
+    }
+
     /// Returns the workload whose operations clients send in place of those of the key-value store.
     fn workload(&self) -> Option<&dyn DynWorkload> {
         None
-    }
-
-    /// Returns whether the engine can replicate a user's state machine. Its replicas then pass every
-    /// [`OpaqueCall`](crate::workload::OpaqueCall) to a
-    /// [`SimulatedMachine`](crate::workload::SimulatedMachine), and reply with [`Return::Value`].
-    fn runs_workloads(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a request takes effect at most once, however often and wherever it arrives.
-    ///
-    /// If not, client links never duplicate a message, and a client repeats a write only after a
-    /// replica has refused it. A write that times out ends with an unknown outcome.
-    fn deduplicates(&self) -> bool {
-        true
-    }
-
-    /// Returns whether a replica keeps its state across a restart. If not, crashes and disk faults
-    /// are not injected, and [`quorums`](Self::quorums) must be empty.
-    fn has_storage(&self) -> bool {
-        true
-    }
-
-    /// Returns whether the engine is too slow for the default suite. A sweep that names no scenario
-    /// then draws from those in `short/`, and shrinking gets a smaller budget by default.
-    fn is_slow(&self) -> bool {
-        false
     }
 
     /// Returns the shell command that starts a replica, if replicas are child processes. Reproducers
@@ -473,19 +454,6 @@ pub trait Subject: Sync {
         self.clocks()
     }
 
-    /// Returns whether the engine uses leader leases if
-    /// [`ReadSettings::lease`](crate::reads::ReadSettings::lease) is set. Scenarios that need leases
-    /// do not apply otherwise.
-    fn has_leases(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the engine keeps its log on persistent memory if
-    /// [`EngineSettings::ring`] is set. Scenarios with `log = "pmem"` do not apply otherwise.
-    fn has_persistent_memory_log(&self) -> bool {
-        false
-    }
-
     /// Returns the supported cluster sizes, within 1 to [`REPLICAS_MAX`]. Scenarios with other
     /// sizes do not apply to the engine.
     fn replicas(&self) -> RangeInclusive<u8> {
@@ -516,74 +484,6 @@ pub trait Subject: Sync {
     /// fewer fails `unexplained-halt`, unless the replica's disk is corrupt or lost.
     fn disk_failures_borne(&self) -> u32 {
         0
-    }
-
-    /// Returns whether the protocol has a leader.
-    ///
-    /// Without one, every running replica satisfies a scenario's leader expectations, and leader
-    /// milestones are not required. A fault that targets the leader then hits the replica that last
-    /// replied to a client.
-    fn has_leader(&self) -> bool {
-        true
-    }
-
-    /// Returns whether a replica that cannot reach the leader catches up from other peers.
-    ///
-    /// If not, as in Raft, a healed replica may stay behind while the leader is a replica that
-    /// reaches only one peer (`heal.others = "chained"`).
-    fn catches_up_from_peers(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a replica starts an election on [`Input::Campaign`]. The `campaign` fault
-    /// requires this.
-    fn campaigns_when_asked(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a replica takes a snapshot on [`Input::Snapshot`], provided that its state
-    /// has changed since the last snapshot. The `snapshot` fault requires this.
-    fn snapshots_when_asked(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the engine takes [`OperatorCommand::Reconfigure`]. Scenarios with spare
-    /// machines or membership changes require this.
-    fn reconfigures(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the engine takes [`OperatorCommand::Reconfigure`] as a request for new voters,
-    /// although it does not [reconfigure](Self::reconfigures): every other replica stays in the cluster
-    /// as a learner, and keeps its disk and its identity.
-    ///
-    /// The operator sends each request once, and the engine may ignore it. Only all replicas together
-    /// are then certain to be a quorum, so a run with a request heals them all and destroys no data.
-    fn changes_voters(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a configuration may have learners.
-    fn has_learners(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the engine takes [`OperatorCommand::TransferLeadership`]. The `transfer`
-    /// fault requires this.
-    fn transfers_leadership(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a replica halts if its state differs from its peers'. The `diverge` fault
-    /// requires this, together with [`Process::diverge`] and [`Process::has_diverged`].
-    fn detects_divergence(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a founder halts if its disk was formatted again, once a peer that knew the
-    /// old disk tells it so. The `reformat` fault requires this.
-    fn refuses_reformatted_disks(&self) -> bool {
-        false
     }
 
     /// Returns whether the engine stays correct under a fault that most fault models exclude, given
@@ -679,25 +579,6 @@ pub trait Subject: Sync {
         &[]
     }
 
-    /// Returns whether a session with up to 256 requests expires only after more than
-    /// [`EngineSettings::sessions`] sessions were opened. If so, an earlier [`Refusal::SessionGone`] fails
-    /// the `answers` check.
-    fn keeps_sessions(&self) -> bool {
-        false
-    }
-
-    /// Returns whether a replica behaves the same at every [`ProbeLevel`]. If so, audits run
-    /// without assertions and instrumentation events, which is faster.
-    fn is_probe_independent(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the engine's behaviour can depend on the wall clock. If not, clock jumps do
-    /// not count as faults that took effect, and a sweep does not require them.
-    fn reads_wall_clock(&self) -> bool {
-        true
-    }
-
     /// Returns the decoder through which checkers inspect the engine's messages and files, if the
     /// adapter has one.
     fn reader(&self) -> Option<&'static dyn Reader> {
@@ -735,6 +616,8 @@ pub trait Subject: Sync {
             .ballot
             .filter(|ballot| description.kind == "prepare" && ballot.1 == from.0)
     }
+
+    flag_methods!();
 }
 
 /// A client session id, opaque to the simulator. 0 means no session.

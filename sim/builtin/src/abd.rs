@@ -17,6 +17,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_adapter::Capabilities;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
 use synod_adapter::kit::durable_blob::{self, BlobEvent, DurableBlob};
@@ -60,12 +61,11 @@ impl Subject for Abd {
         }
     }
 
-    fn reads_wall_clock(&self) -> bool {
-        false
-    }
-
-    fn has_leader(&self) -> bool {
-        false
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.reads_wall_clock = false;
+        it.has_leader = false;
+        it
     }
 }
 

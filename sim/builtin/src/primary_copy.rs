@@ -13,6 +13,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use synod_adapter::Capabilities;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
 use synod_adapter::kit::key_value::KeyValue;
@@ -55,8 +56,10 @@ impl Subject for PrimaryCopy {
         &PlainCodec::WITHOUT_SESSIONS
     }
 
-    fn reads_wall_clock(&self) -> bool {
-        false
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.reads_wall_clock = false;
+        it
     }
 
     fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {

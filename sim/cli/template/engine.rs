@@ -50,8 +50,10 @@ impl Subject for Engine {
     }
 
     /// If your engine elects a leader, remove this method and implement `leads`.
-    fn has_leader(&self) -> bool {
-        false
+    fn capabilities(&self) -> Capabilities {
+        let mut capabilities = Capabilities::default();
+        capabilities.has_leader = false;
+        capabilities
     }
 }
 

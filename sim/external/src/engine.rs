@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::workload::DynWorkload;
@@ -186,16 +187,21 @@ impl Subject for Engine {
         Some(self.0.workload.as_ref()?)
     }
 
-    fn runs_workloads(&self) -> bool {
-        self.0.workload.is_some()
-    }
-
-    fn deduplicates(&self) -> bool {
-        self.0.handshake.deduplicates
-    }
-
-    fn has_storage(&self) -> bool {
-        self.0.handshake.storage != Storage::None
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.runs_workloads = self.0.workload.is_some();
+        it.deduplicates = self.0.handshake.deduplicates;
+        it.has_storage = self.0.handshake.storage != Storage::None;
+        it.is_slow = self.0.handshake.suite == Suite::Short;
+        it.has_leader = self.0.handshake.leader;
+        it.campaigns_when_asked = self.takes(CommandName::Campaign);
+        it.snapshots_when_asked = self.takes(CommandName::Snapshot);
+        it.transfers_leadership = self.takes(CommandName::Transfer);
+        it.changes_voters = self.takes(CommandName::Reconfigure);
+        it.count_thresholds = &self.0.handshake.count_thresholds;
+        it.byte_thresholds = &self.0.handshake.byte_thresholds;
+        it.max_stall_heartbeats = self.0.handshake.max_stall_heartbeats;
+        it
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
@@ -204,10 +210,6 @@ impl Subject for Engine {
         } else {
             Vec::new()
         }
-    }
-
-    fn is_slow(&self) -> bool {
-        self.0.handshake.suite == Suite::Short
     }
 
     fn links(&self) -> Links {
@@ -247,26 +249,6 @@ impl Subject for Engine {
             .timeout_multiplier
             .or(handshake.patience)
             .unwrap_or(1)
-    }
-
-    fn has_leader(&self) -> bool {
-        self.0.handshake.leader
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        self.takes(CommandName::Campaign)
-    }
-
-    fn snapshots_when_asked(&self) -> bool {
-        self.takes(CommandName::Snapshot)
-    }
-
-    fn transfers_leadership(&self) -> bool {
-        self.takes(CommandName::Transfer)
-    }
-
-    fn changes_voters(&self) -> bool {
-        self.takes(CommandName::Reconfigure)
     }
 
     fn log_events(&self) -> &'static [LogEventKind] {

@@ -67,6 +67,14 @@ pub(crate) struct Handshake {
     pub timeout_multiplier: Option<u32>,
     /// Another spelling of `timeout_multiplier`.
     pub patience: Option<u32>,
+    /// The numbers of keys or log entries at which the engine takes another path.
+    #[serde(default)]
+    pub count_thresholds: Vec<u32>,
+    /// The lengths of a value at which the engine takes another path.
+    #[serde(default)]
+    pub byte_thresholds: Vec<u32>,
+    /// The most heartbeat intervals for which a leader with a healthy quorum delays its writes. By default, no bound.
+    pub max_stall_heartbeats: Option<u32>,
     /// Every `type` of message between replicas, so that faults can target them.
     #[serde(default)]
     pub kinds: Vec<String>,

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
 
+use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::log_event::LogEventKind;
@@ -362,16 +363,19 @@ impl Subject for Server {
         ))
     }
 
-    fn reconfigures(&self) -> bool {
-        self.0.file.operator.add.is_some()
-    }
-
-    fn transfers_leadership(&self) -> bool {
-        self.0.file.operator.transfer.is_some()
-    }
-
-    fn snapshots_when_asked(&self) -> bool {
-        self.0.file.operator.snapshot.is_some()
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.reconfigures = self.0.file.operator.add.is_some();
+        it.transfers_leadership = self.0.file.operator.transfer.is_some();
+        it.snapshots_when_asked = self.0.file.operator.snapshot.is_some();
+        it.runs_workloads = self.0.model.is_some();
+        it.deduplicates = false;
+        it.is_slow = true;
+        it.has_storage = self.tolerates("kill") || self.tolerates("power-loss");
+        it.count_thresholds = &self.0.file.count_thresholds;
+        it.byte_thresholds = &self.0.file.byte_thresholds;
+        it.max_stall_heartbeats = self.0.file.max_stall_heartbeats;
+        it
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
@@ -391,18 +395,6 @@ impl Subject for Server {
         self.0.model.as_ref()?.workload()
     }
 
-    fn runs_workloads(&self) -> bool {
-        self.0.model.is_some()
-    }
-
-    fn deduplicates(&self) -> bool {
-        false
-    }
-
-    fn is_slow(&self) -> bool {
-        true
-    }
-
     fn links(&self) -> Links {
         match *self.0.file.client.protocol {
             WireProtocol::Maelstrom => Links::Datagrams,
@@ -415,10 +407,6 @@ impl Subject for Server {
             journaled: self.0.file.journaled.unwrap_or(true),
             ..Disks::ANY
         }
-    }
-
-    fn has_storage(&self) -> bool {
-        self.tolerates("kill") || self.tolerates("power-loss")
     }
 
     fn replicas(&self) -> RangeInclusive<u8> {

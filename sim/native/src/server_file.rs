@@ -124,6 +124,14 @@ pub(crate) struct ServerFile {
     pub election_timeout: Option<Placed<Nanoseconds>>,
     /// Multiplies the time that the server has to recover after faults. By default, 1.
     pub timeout_multiplier: Option<Placed<u32>>,
+    /// The numbers of keys or log entries at which the engine takes another path.
+    #[serde(default)]
+    pub count_thresholds: Vec<u32>,
+    /// The lengths of a value at which the engine takes another path.
+    #[serde(default)]
+    pub byte_thresholds: Vec<u32>,
+    /// The most heartbeat intervals for which a leader with a healthy quorum delays its writes. By default, no bound.
+    pub max_stall_heartbeats: Option<u32>,
     /// The faults under which the server claims to stay correct. No others are injected.
     pub tolerates: Vec<FaultClass>,
     /// Whether the server may assume that names become durable in order, and with an fsync of their file,
@@ -208,7 +216,7 @@ impl FaultClass {
             "pause" | "slow-cpu" | "slow-disk" | "disk-stall" => Self::Pause,
             "clock-jump" | "clock-drift" => Self::Clock,
             "sync-failure" | "write-failure" | "read-failure" => Self::DiskError,
-            "disk-full" | "small-disk" => Self::DiskFull,
+            "disk-full" | "small-disk" | "tight-disk" => Self::DiskFull,
             "bit-rot" | "sector-error" | "misdirected-write" => Self::Corruption,
             "disk-loss" => Self::DiskLoss,
             "stale-disk" => Self::StaleDisk,

@@ -98,6 +98,15 @@ pub trait ReplicatedLog: Sized + 'static {
     /// [`Subject::catches_up_from_peers`](crate::Subject::catches_up_from_peers).
     const CATCHES_UP_FROM_PEERS: bool = false;
 
+    /// See [`Capabilities::count_thresholds`](crate::Capabilities::count_thresholds).
+    const COUNT_THRESHOLDS: &'static [u32] = &[];
+
+    /// See [`Capabilities::byte_thresholds`](crate::Capabilities::byte_thresholds).
+    const BYTE_THRESHOLDS: &'static [u32] = &[];
+
+    /// See [`Capabilities::max_stall_heartbeats`](crate::Capabilities::max_stall_heartbeats).
+    const MAX_STALL_HEARTBEATS: Option<u32> = None;
+
     /// Returns the minimal quorums for a run without membership changes. See
     /// [`Subject::quorums`](crate::Subject::quorums).
     fn quorums(setup: &Setup) -> Vec<Vec<Node>> {

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use synod_port::files::FileName;
 
+use crate::Capabilities;
 use crate::assumptions::{Clocks, Links};
 use crate::ids::Node;
 use crate::kit::bugs::BUGS;
@@ -70,8 +71,20 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
         &PlainCodec::WITHOUT_SESSIONS
     }
 
-    fn runs_workloads(&self) -> bool {
-        true
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.runs_workloads = true;
+        it.has_leader = L::HAS_LEADER;
+        it.catches_up_from_peers = L::CATCHES_UP_FROM_PEERS;
+        it.campaigns_when_asked = L::CAMPAIGNS_WHEN_ASKED;
+        it.snapshots_when_asked = L::SNAPSHOTS_WHEN_ASKED;
+        it.transfers_leadership = L::TRANSFERS_LEADERSHIP;
+        it.changes_voters = L::SETTINGS.iter().any(|it| it.name == voters::VOTERS.name);
+        it.reads_wall_clock = false;
+        it.count_thresholds = L::COUNT_THRESHOLDS;
+        it.byte_thresholds = L::BYTE_THRESHOLDS;
+        it.max_stall_heartbeats = L::MAX_STALL_HEARTBEATS;
+        it
     }
 
     fn links(&self) -> Links {
@@ -97,30 +110,6 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
         L::PATIENCE
     }
 
-    fn has_leader(&self) -> bool {
-        L::HAS_LEADER
-    }
-
-    fn catches_up_from_peers(&self) -> bool {
-        L::CATCHES_UP_FROM_PEERS
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        L::CAMPAIGNS_WHEN_ASKED
-    }
-
-    fn snapshots_when_asked(&self) -> bool {
-        L::SNAPSHOTS_WHEN_ASKED
-    }
-
-    fn transfers_leadership(&self) -> bool {
-        L::TRANSFERS_LEADERSHIP
-    }
-
-    fn changes_voters(&self) -> bool {
-        L::SETTINGS.iter().any(|it| it.name == voters::VOTERS.name)
-    }
-
     fn log_events(&self) -> &'static [LogEventKind] {
         L::EVENTS
     }
@@ -131,10 +120,6 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
 
     fn tells_facts(&self) -> FactLevel {
         FactLevel::Applied
-    }
-
-    fn reads_wall_clock(&self) -> bool {
-        false
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {

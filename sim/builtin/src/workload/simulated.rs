@@ -9,8 +9,8 @@ use synod_adapter::workload::{
     DynMachine, DynWorkload, ModelChecker, Operation, OperationKind, OperationSource, Storage,
 };
 use synod_adapter::{
-    BugInfo, ClientCodec, Clocks, Disks, EngineSettings, FactLevel, FileName, Links, LogEventKind,
-    Node, Process, ProtocolFamily, Reader, Setup, Subject, SubjectOption,
+    BugInfo, Capabilities, ClientCodec, Clocks, Disks, EngineSettings, FactLevel, FileName, Links,
+    LogEventKind, Node, Process, ProtocolFamily, Reader, Setup, Subject, SubjectOption,
 };
 
 use super::erased::Erased;
@@ -117,10 +117,6 @@ macro_rules! from_engine {
     )+};
 }
 
-#[warn(
-    clippy::missing_trait_methods,
-    reason = "a default would hide the engine's declaration"
-)]
 impl<W: Workload> Subject for Simulated<W> {
     fn name(&self) -> &'static str {
         W::NAME
@@ -128,6 +124,10 @@ impl<W: Workload> Subject for Simulated<W> {
 
     fn workload(&self) -> Option<&dyn DynWorkload> {
         Some(self)
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::of(self.engine)
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
@@ -147,32 +147,16 @@ impl<W: Workload> Subject for Simulated<W> {
         bugs() -> Vec<BugInfo>;
         settings() -> &'static [SubjectOption];
         dialect() -> &'static dyn ClientCodec;
-        runs_workloads() -> bool;
-        deduplicates() -> bool;
-        has_storage() -> bool;
-        is_slow() -> bool;
         native_server() -> Option<&dyn synod_adapter::server::NativeServer>;
         command() -> Option<&'static str>;
         links() -> Links;
         disks() -> Disks;
         clocks() -> Clocks;
         clocks_for(settings: &EngineSettings) -> Clocks;
-        has_leases() -> bool;
-        has_persistent_memory_log() -> bool;
         replicas() -> RangeInclusive<u8>;
         quorums(setup: &Setup) -> Vec<Vec<Node>>;
         patience() -> u32;
         disk_failures_borne() -> u32;
-        has_leader() -> bool;
-        catches_up_from_peers() -> bool;
-        campaigns_when_asked() -> bool;
-        snapshots_when_asked() -> bool;
-        reconfigures() -> bool;
-        changes_voters() -> bool;
-        has_learners() -> bool;
-        transfers_leadership() -> bool;
-        detects_divergence() -> bool;
-        refuses_reformatted_disks() -> bool;
         tolerates(fault: &str) -> bool;
         first_version_with(feature: VersionedFeature) -> u32;
         check_founders(founders: &[Node]) -> Result<(), String>;
@@ -184,9 +168,6 @@ impl<W: Workload> Subject for Simulated<W> {
         family() -> ProtocolFamily;
         sometimes() -> &[String];
         always() -> &[String];
-        keeps_sessions() -> bool;
-        is_probe_independent() -> bool;
-        reads_wall_clock() -> bool;
         reader() -> Option<&'static dyn Reader>;
         shows_media() -> bool;
         leads(from: Node, bytes: &[u8]) -> Option<(u64, u8)>;
