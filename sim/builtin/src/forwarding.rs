@@ -18,7 +18,8 @@ mod health;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use synod_adapter::assumptions::Links;
+use synod_adapter::Capabilities;
+use synod_adapter::assumptions::{Clocks, Links};
 use synod_adapter::fact::value_hash;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
@@ -26,26 +27,31 @@ use synod_adapter::process::{
     BugInfo, ClientCodec, ClientReply, Input, Now, Output, ProbeLevel, Process, Refusal, Session,
     Setup, Subject,
 };
-use synod_adapter::settings::SubjectOption;
+use synod_adapter::settings::{EngineSettings, SubjectOption};
 use synod_engine::client::{
     Answer, Call, CallError, Cause, ClientAction, ClientCore, ClientOptions,
 };
-use synod_engine::codec::request::decode_reply;
-use synod_engine::ids::{ClusterId, NodeId, Slot};
+use synod_engine::codec::request::{decode_reply, encode_reply};
+use synod_engine::ids::{ClusterId, Incarnation, NodeId, Slot};
+use synod_engine::message::{Outcome, Reply, RequestId};
 use synod_engine::read::Freshness;
 use synod_engine::time::{Mono, Span};
 use synod_linearizability::history::operation::Action;
 use synod_port::files::{Bytes, FileName};
 
 use self::health::HealthMonitor;
+use crate::paxos::application::APPLICATION;
 use crate::paxos::client_codec::{decode, encode};
 use crate::paxos::merged::OperationMerger;
-use crate::paxos::{Synod, policies};
+use crate::paxos::{self, HostKind, Synod, policies, prepared, versions};
 
 // The first byte of a message between replicas.
 const ENGINE: u8 = 0;
 const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
+
+/// The start of a reply which says that an earlier `Busy` was for lack of disk space.
+const NO_SPACE: &[u8] = b"no space";
 
 /// The client's timeout, in maximum election timeouts. It is short, so that calls do time out.
 const CALL_TIMEOUTS: u64 = 3;
@@ -91,7 +97,9 @@ impl Subject for Forwarding {
             merge_delay: merge_delay.unwrap_or(Span(0)),
             collected: None,
             health: HealthMonitor::new(options.timeout),
-            checks_timeouts: setup.probe == ProbeLevel::Full,
+            checks_contracts: setup.probe == ProbeLevel::Full,
+            is_active: setup.option(APPLICATION.name) == Some("active"),
+            position: Slot(0),
             boot: 0,
             is_ready: false,
             connections: BTreeMap::new(),
@@ -100,8 +108,12 @@ impl Subject for Forwarding {
             replies: BTreeMap::new(),
             local_requests: VecDeque::new(),
         };
+        let mut deployment = paxos::default_deployment(setup);
+        if front.is_active {
+            deployment.version = versions::UPGRADED;
+        }
         Box::new(Replica {
-            engine: Synod.make(setup, node),
+            engine: paxos::make(setup, node, &deployment, HostKind::Server),
             front,
         })
     }
@@ -109,6 +121,8 @@ impl Subject for Forwarding {
     fn settings(&self) -> &'static [SubjectOption] {
         &[
             MERGE,
+            APPLICATION,
+            prepared::CAS,
             policies::PRIORITIES,
             policies::VETO,
             policies::PEER_WINDOW,
@@ -123,6 +137,10 @@ impl Subject for Forwarding {
         &PlainCodec::WITH_SESSIONS
     }
 
+    fn clocks_for(&self, settings: &EngineSettings) -> Clocks {
+        Synod.clocks_for(settings)
+    }
+
     fn links(&self) -> Links {
         Links::Sessions
     }
@@ -131,12 +149,13 @@ impl Subject for Forwarding {
         Synod.disk_failures_borne()
     }
 
-    fn campaigns_when_asked(&self) -> bool {
-        true
-    }
-
-    fn reads_wall_clock(&self) -> bool {
-        false
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.campaigns_when_asked = true;
+        it.reads_wall_clock = false;
+        it.snapshots_when_asked = true;
+        it.has_leases = true;
+        it
     }
 
     fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
@@ -151,16 +170,27 @@ impl Subject for Forwarding {
 /// A simulated client's request: its client, its session and its sequence number.
 type Tag = (Client, Session, u64);
 
+#[derive(Clone, Copy)]
+enum Caller {
+    Client(Tag),
+    /// A weak read of the application, which must see the log up to this position.
+    Application(Slot),
+}
+
 #[derive(Clone)]
 struct FrontEnd {
     node: Node,
     cluster: ClusterId,
-    client: ClientCore<Tag>,
+    client: ClientCore<Caller>,
     merge_delay: Span,
     /// The calls that wait to be merged, and the time at which they are submitted.
-    collected: Option<(Mono, Vec<(Call, Tag)>)>,
+    collected: Option<(Mono, Vec<(Call, Caller)>)>,
     health: HealthMonitor,
-    checks_timeouts: bool,
+    checks_contracts: bool,
+    /// Whether the application makes calls of its own.
+    is_active: bool,
+    /// The highest position of an answer so far.
+    position: Slot,
     /// A random number that identifies this boot.
     boot: u64,
     is_ready: bool,
@@ -322,25 +352,55 @@ impl FrontEnd {
         self.replies.insert(tag, None);
         let mut operation = Vec::new();
         encode(&call).encode(&mut operation);
-        let (operation, freshness) = (operation.into(), Freshness::Linearizable);
+        let (operation, freshness): (Bytes, _) = (operation.into(), Freshness::Linearizable);
+        let [action, bound, ..] =
+            value_hash([session.0, sequence].map(u64::to_le_bytes).as_flattened()).to_le_bytes();
+        let min_applied = if self.is_active && action % 2 == 0 {
+            self.position
+        } else {
+            Slot(0)
+        };
+        if self.is_active && action == 0 {
+            self.client.stop();
+        }
+        if self.is_active && call.action == Action::Get && action < 128 {
+            let freshness = if bound < 128 {
+                Freshness::Within(Span::from_millis(bound.into()))
+            } else {
+                Freshness::Any
+            };
+            let read = Call::ReplicaRead {
+                operation: operation.clone(),
+                freshness,
+                min_applied,
+            };
+            self.collect(now, read, Caller::Application(min_applied));
+        }
         let call = match call.action {
             Action::Get if sequence.is_multiple_of(2) => Call::Read(operation),
             Action::Get => Call::ReplicaRead {
                 operation,
                 freshness,
-                min_applied: Slot(0),
+                min_applied,
             },
             _ => Call::Write(operation),
         };
+        self.collect(now, call, Caller::Client(tag));
+    }
+
+    fn collect(&mut self, now: Now, call: Call, caller: Caller) {
         let due = Mono(now.mono) + self.merge_delay;
         self.collected
             .get_or_insert((due, Vec::new()))
             .1
-            .push((call, tag));
+            .push((call, caller));
     }
 
     fn on_reply(&mut self, now: Now, from: Node, bytes: &[u8]) {
-        if let Ok((_, reply)) = decode_reply(bytes) {
+        if let Some(Ok((_, busy))) = bytes.strip_prefix(NO_SPACE).map(decode_reply) {
+            self.client
+                .on_no_space(Mono(now.mono), NodeId(from.0), busy.to);
+        } else if let Ok((_, reply)) = decode_reply(bytes) {
             self.health.on_reply(Mono(now.mono), &reply);
             self.client.on_reply(Mono(now.mono), NodeId(from.0), reply);
         }
@@ -348,7 +408,7 @@ impl FrontEnd {
 
     fn check_timeout(&self, now: Now) {
         assert!(
-            !self.checks_timeouts || self.health.explains_timeout(Mono(now.mono)),
+            !self.checks_contracts || self.health.explains_timeout(Mono(now.mono)),
             "contract HealthyClusterServesCalls: a call of the client at {} timed out, although the leader \
              answered every request promptly",
             self.node
@@ -357,8 +417,8 @@ impl FrontEnd {
 
     fn poll(&mut self, now: Now, out: &mut Vec<Output>) {
         let due = self.collected.take_if(|(due, _)| due.0 <= now.mono);
-        for (call, tag) in due.into_iter().flat_map(|it| it.1) {
-            self.client.submit(Mono(now.mono), call, tag);
+        for (call, caller) in due.into_iter().flat_map(|it| it.1) {
+            self.client.submit(Mono(now.mono), call, caller);
         }
         while let Some(action) = self.client.poll(Mono(now.mono)) {
             match action {
@@ -376,7 +436,17 @@ impl FrontEnd {
                         out.push(send(Node(to.0), REQUEST, &bytes));
                     }
                 }
-                ClientAction::Complete(tag, result) => {
+                ClientAction::Complete(Caller::Application(least), result) => {
+                    let position = result.map_or(least, |it| it.position);
+                    assert!(
+                        !self.checks_contracts || position >= least,
+                        "contract ReadsReachTheirPosition: a read that needs {least:?} saw only {position:?}"
+                    );
+                }
+                ClientAction::Complete(Caller::Client(tag), result) => {
+                    if let Ok(answer) = &result {
+                        self.position = self.position.max(answer.position);
+                    }
                     if let Err(
                         CallError::Failed(Cause::TimedOut) | CallError::Unknown(Cause::TimedOut),
                     ) = result
@@ -400,6 +470,26 @@ fn client_reply((_, session, sequence): Tag, result: Result<Answer, CallError>) 
         }
         Err(CallError::Unknown(_)) => ClientReply::refused(session, sequence, Refusal::SessionGone),
     }
+}
+
+/// Returns the frame with which a host passes on a refusal for lack of space.
+pub(crate) fn no_space_frame(to: RequestId) -> Bytes {
+    let busy = Reply {
+        to,
+        outcome: Outcome::Busy,
+    };
+    [
+        NO_SPACE,
+        &encode_reply(
+            &mut Vec::new(),
+            ClusterId(0),
+            NodeId(0),
+            Incarnation(0),
+            &busy,
+        ),
+    ]
+    .concat()
+    .into()
 }
 
 fn send(to: Node, kind: u8, frame: &[u8]) -> Output {

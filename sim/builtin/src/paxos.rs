@@ -1,6 +1,7 @@
 //! The adapter for Synod's multi-Paxos engine. No other part of the simulator depends on the
 //! engine.
 
+pub(crate) mod application;
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
 mod divergence;
@@ -9,6 +10,7 @@ mod machine;
 pub(crate) mod merged;
 mod operator;
 pub(crate) mod policies;
+pub(crate) mod prepared;
 mod probe;
 pub mod reader;
 mod state_file;
@@ -16,6 +18,7 @@ pub(crate) mod versions;
 
 use std::ops::RangeInclusive;
 
+use synod_adapter::Capabilities;
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
@@ -36,12 +39,14 @@ use synod_engine::key_value::KeyValue;
 use synod_engine::log::{LogMedium, RingSize};
 use synod_engine::membership::ClusterVersion;
 use synod_engine::node::Node as EngineNode;
+use synod_engine::notification::Notification;
 use synod_engine::options::Options;
 use synod_engine::probe::Probe;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
 use synod_port::memory::MemoryOp;
 
+use application::{APPLICATION, Application, NotifiedState};
 use machine::SimMachine;
 use probe::SimProbe;
 use state_file::StateFile;
@@ -103,39 +108,42 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Box<dyn Process> {
-        let (config, mut options) = (config(setup, node, deployment), options(setup, deployment));
-        policies::apply(setup, node, &mut options);
-        let bug = setup.bug.as_deref().and_then(Bug::named);
-        // Each probe type instantiates the engine again, so only two types are used.
-        match (setup.probe, bug) {
-            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
-                new_process(setup, deployment, config, options, ())
-            }
-            (level, bug) => new_process(
-                setup,
-                deployment,
-                config,
-                options,
-                SimProbe::new(level, bug),
-            ),
-        }
+        make(setup, node, deployment, HostKind::Bare)
     }
 
     fn settings(&self) -> &'static [SubjectOption] {
         &[
             STATE,
+            APPLICATION,
+            prepared::CAS,
             policies::PRIORITIES,
             policies::VETO,
             policies::PEER_WINDOW,
         ]
     }
 
-    fn runs_workloads(&self) -> bool {
-        true
-    }
-
-    fn keeps_sessions(&self) -> bool {
-        true
+    fn capabilities(&self) -> Capabilities {
+        let mut it = Capabilities::default();
+        it.runs_workloads = true;
+        it.keeps_sessions = true;
+        it.catches_up_from_peers = true;
+        it.campaigns_when_asked = true;
+        it.transfers_leadership = true;
+        it.snapshots_when_asked = true;
+        it.has_leases = true;
+        it.has_persistent_memory_log = true;
+        it.reconfigures = true;
+        it.has_learners = true;
+        it.detects_divergence = true;
+        it.refuses_reformatted_disks = true;
+        it.is_probe_independent = true;
+        it.reads_wall_clock = false;
+        // The keys in a piece of a snapshot, and the replies that a session caches.
+        it.count_thresholds = &[64, 256];
+        // The longest entry that a page holds inline, and the payload of a sector.
+        it.byte_thresholds = &[96, 484];
+        it.max_stall_heartbeats = Some(4);
+        it
     }
 
     fn bugs(&self) -> Vec<BugInfo> {
@@ -155,51 +163,11 @@ impl Subject for Synod {
         FactLevel::All
     }
 
-    fn catches_up_from_peers(&self) -> bool {
-        true
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        true
-    }
-
-    fn transfers_leadership(&self) -> bool {
-        true
-    }
-
-    fn snapshots_when_asked(&self) -> bool {
-        true
-    }
-
     fn clocks_for(&self, settings: &EngineSettings) -> Clocks {
         Clocks {
             drift: settings.reads.max_drift,
             wall: None,
         }
-    }
-
-    fn has_leases(&self) -> bool {
-        true
-    }
-
-    fn has_persistent_memory_log(&self) -> bool {
-        true
-    }
-
-    fn reconfigures(&self) -> bool {
-        true
-    }
-
-    fn has_learners(&self) -> bool {
-        true
-    }
-
-    fn detects_divergence(&self) -> bool {
-        true
-    }
-
-    fn refuses_reformatted_disks(&self) -> bool {
-        true
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
@@ -218,14 +186,6 @@ impl Subject for Synod {
         Err("its initial voters must be r1 to rN, without gaps".to_owned())
     }
 
-    fn is_probe_independent(&self) -> bool {
-        true
-    }
-
-    fn reads_wall_clock(&self) -> bool {
-        false
-    }
-
     fn reader(&self) -> Option<&'static dyn Reader> {
         Some(&reader::SynodReader)
     }
@@ -239,8 +199,41 @@ impl Subject for Synod {
     }
 }
 
+/// The program around an engine node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HostKind {
+    /// The simulator's clients and operator talk to the node.
+    Bare,
+    /// [`Forwarding`](crate::forwarding::Forwarding), which has the client library and no operator.
+    Server,
+}
+
+pub(crate) fn make(
+    setup: &Setup,
+    node: Node,
+    deployment: &Deployment,
+    host: HostKind,
+) -> Box<dyn Process> {
+    let (config, mut options) = (config(setup, node, deployment), options(setup, deployment));
+    policies::apply(setup, node, &mut options);
+    // Each probe type instantiates the engine again, so only two types are used.
+    match (setup.probe, setup.bug.as_deref().and_then(Bug::named)) {
+        (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
+            new_process(setup, deployment, config, options, host, ())
+        }
+        (level, bug) => new_process(
+            setup,
+            deployment,
+            config,
+            options,
+            host,
+            SimProbe::new(level, bug),
+        ),
+    }
+}
+
 /// Returns the deployment in which every replica is a founder and runs the newest software.
-fn default_deployment(setup: &Setup) -> Deployment {
+pub(crate) fn default_deployment(setup: &Setup) -> Deployment {
     Deployment::new(
         (0..setup.replicas).map(Node).collect(),
         ClusterVersion::LATEST.0.into(),
@@ -326,6 +319,10 @@ struct EngineProcess<P: FactSource> {
     node: EngineNode<SimMachine, P>,
     /// Set if the state machine is persistent.
     state_file: Option<StateFile>,
+    application: Option<Box<Application>>,
+    /// Set if the application is active, or the host is a [`HostKind::Server`].
+    notified: Option<NotifiedState>,
+    host: HostKind,
     /// The client of each connection number. Numbering restarts at every boot.
     connections: Vec<Client>,
     /// The stores and flushes that the simulator has not collected yet.
@@ -338,14 +335,19 @@ fn new_process<P: FactSource>(
     setup: &Setup,
     deployment: &Deployment,
     config: Config,
-    options: Options,
+    mut options: Options,
+    host: HostKind,
     probe: P,
 ) -> Box<dyn Process> {
     let is_persistent = setup.option(STATE.name) == Some("persistent");
-    let machine = SimMachine::new(
+    let mut machine = SimMachine::new(
         versions::release_of(deployment.version),
         is_persistent.then_some(config.node.0),
     );
+    machine.prepares = setup.option(prepared::CAS.name) == Some("prepared");
+    let is_server = host == HostKind::Server;
+    let is_active = setup.option(APPLICATION.name) == Some("active");
+    let application = is_active.then(|| Box::new(Application::new(&mut options, is_server)));
     let node = if is_persistent {
         EngineNode::persistent(config, options, machine, probe)
     } else {
@@ -354,6 +356,9 @@ fn new_process<P: FactSource>(
     Box::new(EngineProcess {
         state_file: is_persistent.then(StateFile::new),
         node: node.expect("the scenario's engine settings are valid"),
+        application,
+        notified: (is_active || is_server).then(NotifiedState::default),
+        host,
         connections: Vec::new(),
         memory: Vec::new(),
         command_result: None,
@@ -368,6 +373,24 @@ impl<P: FactSource> EngineProcess<P> {
             self.connections.len() - 1
         });
         ClientAddr(number as u64)
+    }
+
+    fn parts<'a>(
+        &'a mut self,
+        out: &'a mut Vec<Output>,
+    ) -> (
+        &'a mut EngineNode<SimMachine, P>,
+        Option<&'a mut Application>,
+        OutputSink<'a>,
+    ) {
+        let sink = OutputSink {
+            out,
+            connections: &self.connections,
+            memory: &mut self.memory,
+            notified: &mut self.notified,
+            host: self.host,
+        };
+        (&mut self.node, self.application.as_deref_mut(), sink)
     }
 
     #[inline]
@@ -389,17 +412,8 @@ impl<P: FactSource> EngineProcess<P> {
             Input::Campaign => io::Input::Campaign,
             Input::Snapshot => io::Input::Snapshot,
             Input::Operator(command) => {
-                let (connections, memory) = (&self.connections, &mut self.memory);
-                self.command_result = operator::execute(
-                    &mut self.node,
-                    now,
-                    command,
-                    &mut OutputSink {
-                        out,
-                        connections,
-                        memory,
-                    },
-                );
+                let (node, _, mut sink) = self.parts(out);
+                self.command_result = operator::execute(node, now, command, &mut sink);
                 return;
             }
             Input::Deadline => io::Input::Deadline,
@@ -407,16 +421,15 @@ impl<P: FactSource> EngineProcess<P> {
             // The engine uses datagrams, so it gets no connection events.
             _ => return,
         };
-        let (connections, memory) = (&self.connections, &mut self.memory);
-        self.node.step(
-            now,
-            input,
-            &mut OutputSink {
-                out,
-                connections,
-                memory,
-            },
-        );
+        if let (Some(notified), io::Input::Request { .. }) = (&self.notified, &input)
+            && self.node.probe().contracts()
+        {
+            notified.check(&self.node, now);
+        }
+        match self.parts(out) {
+            (node, Some(application), mut sink) => application.step(node, now, input, &mut sink),
+            (node, None, mut sink) => node.step(now, input, &mut sink),
+        }
         divergence::explain_halt(&self.node, out);
     }
 }
@@ -505,9 +518,30 @@ struct OutputSink<'a> {
     out: &'a mut Vec<Output>,
     connections: &'a [Client],
     memory: &'a mut Vec<MemoryOp>,
+    notified: &'a mut Option<NotifiedState>,
+    host: HostKind,
 }
 
 impl io::Sink for OutputSink<'_> {
+    #[inline]
+    fn wants_notifications(&self) -> bool {
+        self.notified.is_some()
+    }
+
+    fn notify(&mut self, notification: Notification) {
+        if let Some(state) = self.notified {
+            state.update(&notification);
+        }
+        if let Notification::RefusedForSpace { client, request } = notification
+            && self.host == HostKind::Server
+        {
+            self.push(io::Output::Reply {
+                to: client,
+                bytes: crate::forwarding::no_space_frame(request),
+            });
+        }
+    }
+
     fn supports_memory(&self) -> bool {
         true
     }

@@ -13,6 +13,7 @@ use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
 
 use super::merged::{self, is_merged};
+use super::prepared;
 use super::versions::UPGRADED_MACHINE;
 
 /// The number of slots between two commits. It is small, so that crashes often hit a commit.
@@ -21,6 +22,8 @@ const COMMIT_SLOTS: u64 = 3;
 /// The key under which the store has the cluster version, from version 3 on. A replica that misses a
 /// raise therefore has another digest.
 const VERSION_KEY: &[u8] = &[SNAPSHOT_KEY[0], b'v'];
+/// The same for the machine version.
+const MACHINE_VERSION_KEY: &[u8] = &[SNAPSHOT_KEY[0], b'm'];
 
 /// A key-value store whose commits a [`StateFile`](super::state_file::StateFile) writes.
 #[derive(Clone, Default)]
@@ -30,6 +33,8 @@ pub(super) struct SimMachine {
     /// If set, a checkpoint starts with this byte and as many bytes of padding. Each replica has
     /// another value, so the checkpoints of equal states differ.
     padding: Option<u8>,
+    /// Whether the leader prepares compare-and-sets.
+    pub prepares: bool,
     /// The record of the commit that the boot found.
     pub recovered: Option<Bytes>,
     /// The commit that has yet to be written.
@@ -49,7 +54,10 @@ impl SimMachine {
     }
 
     fn empty(&self) -> Self {
-        Self::new(self.machine.release(), self.padding)
+        Self {
+            prepares: self.prepares,
+            ..Self::new(self.machine.release(), self.padding)
+        }
     }
 
     /// Takes the state of the store of a checkpoint. `previous` loads the user's part of it.
@@ -85,12 +93,7 @@ impl StreamingStateMachine for SimMachine {
     #[inline]
     fn apply(&mut self, place: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         match opaque(operation) {
-            None if is_merged(operation) => {
-                merged::run(operation, usize::MAX, result, &mut |part, result| {
-                    self.store.apply(place, part, result)
-                })
-            }
-            None => self.store.apply(place, operation, result),
+            None => merged::apply(&mut self.store, place, operation, result),
             Some(OpaqueCall::Write(id, operation)) => {
                 let position = (place.slot.0, place.index);
                 let value = self.machine.apply(id, position, operation);
@@ -176,9 +179,20 @@ impl StreamingStateMachine for SimMachine {
         }
     }
 
-    fn raise_machine_version(&mut self, _: MachineVersion) {
+    fn raise_machine_version(&mut self, version: MachineVersion) {
+        self.store
+            .put(MACHINE_VERSION_KEY, &version.0.to_le_bytes());
         self.machine
             .apply_raises(|it| (it.shared + 1..=it.newest).map(Raise::Machine).collect());
+    }
+
+    #[inline]
+    fn needs_preparation(&self, operation: &[u8]) -> bool {
+        self.prepares && prepared::is_cas(operation)
+    }
+
+    fn prepare_batch(&mut self, operations: &[Bytes], may_grow: bool) -> Vec<Option<Bytes>> {
+        prepared::batch(self.store.clone(), operations, may_grow)
     }
 
     fn frees_space(&self, operation: &[u8]) -> bool {

@@ -2,6 +2,9 @@
 //! results have the same form, without the tag.
 
 use synod_engine::client::{Call, Merger};
+use synod_engine::ids::CommandPosition;
+use synod_engine::key_value::KeyValue;
+use synod_engine::state_machine::StateMachine;
 
 /// No operation of the key-value store starts with this byte.
 const TAG: u8 = 0xfe;
@@ -34,6 +37,23 @@ impl Merger for OperationMerger {
 #[inline]
 pub(super) fn is_merged(operation: &[u8]) -> bool {
     operation.first() == Some(&TAG)
+}
+
+/// Applies an operation that may be merged.
+#[inline]
+pub(super) fn apply(
+    store: &mut KeyValue,
+    place: CommandPosition,
+    operation: &[u8],
+    result: &mut Vec<u8>,
+) {
+    if is_merged(operation) {
+        run(operation, usize::MAX, result, &mut |part, result| {
+            store.apply(place, part, result)
+        });
+    } else {
+        store.apply(place, operation, result);
+    }
 }
 
 /// Runs up to `most` parts of a merged operation.
