@@ -157,6 +157,20 @@ mod tests {
     }
 
     #[test]
+    fn an_obsolete_quorum_cannot_commit() {
+        let mut cluster = Cluster::<CommittedEntriesChecker>::new(3);
+        cluster.all(&[1, 2, 3], &[Term(1), append(1, 1), voters(&[1, 2], &[])]);
+        cluster
+            .all(&[1, 2], &[append(2, 1)])
+            .all(&[1], &[Leader(1), Commit(2), append(3, 1)]);
+        cluster.all(&[3], &[append(2, 1), append(3, 1)]);
+        assert_eq!(
+            kind(cluster.step(1, &[Commit(3)])),
+            "committed_without_quorum"
+        );
+    }
+
+    #[test]
     fn a_commit_needs_a_quorum_and_the_same_entry_everywhere() {
         let mut cluster = committed_with(&[1, 2]);
         let (_, message) = cluster.step(1, &[append(2, 1), Commit(2)]).unwrap_err();

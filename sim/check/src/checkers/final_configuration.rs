@@ -2,14 +2,17 @@
 //! log count the same voters.
 //!
 //! The check waits for the end because an engine may adopt a configuration when it appends, commits or
-//! applies the entry.
+//! applies the entry. During the run, it finds only a configuration whose entry was replaced.
 //!
 //! **Exceptions:** A configuration that some replica adopted after its last append may still be on its
 //! way to the others.
 
+mod abandoned;
+
 use synod_adapter::ids::Node;
 use synod_adapter::log_event::{LogEvent, LogEventKind, ProtocolFamily};
 
+use self::abandoned::Adoptions;
 use crate::checkers::log_checker::{LogChecker, LogRule, LogStep};
 use crate::checkers::reported_logs::ReportedLogs;
 use crate::checkers::signal::CheckResult;
@@ -27,6 +30,7 @@ pub(crate) type FinalConfigurationChecker = LogChecker<FinalConfiguration>;
 pub(crate) struct FinalConfiguration {
     /// The highest last index of a log whose replica reported a configuration.
     changed_at: Option<u64>,
+    adoptions: Adoptions,
 }
 
 impl LogRule for FinalConfiguration {
@@ -44,7 +48,7 @@ impl LogRule for FinalConfiguration {
             let last = step.logs.replica(step.node).log.last_index();
             self.changed_at = self.changed_at.max(last);
         }
-        Ok(())
+        self.adoptions.check(&step)
     }
 
     fn check_end(&self, logs: &ReportedLogs, ready_core: &[Node]) -> Result<u64, FailureReason> {
@@ -74,6 +78,40 @@ impl LogRule for FinalConfiguration {
 mod tests {
     use super::*;
     use crate::checkers::reported_logs::testing::*;
+
+    /// r1 adopts other voters in the step `adoption`. A snapshot then replaces its entry 2.
+    fn after_replacement(adoption: &[LogEvent]) -> Cluster<FinalConfigurationChecker> {
+        let mut cluster = Cluster::new(3);
+        cluster
+            .all(&[1, 2, 3], &[Term(1), append(1, 1)])
+            .all(&[1], adoption);
+        cluster.all(
+            &[2, 3],
+            &[Term(2), append(2, 2), append(3, 2), append(4, 2)],
+        );
+        cluster.all(&[2], &[Commit(4)]);
+        cluster.all(
+            &[1],
+            &[Term(2), LogEvent::Snapshot { index: 3, term: 2 }, Commit(3)],
+        );
+        cluster
+    }
+
+    #[test]
+    fn a_configuration_ends_with_its_entry() {
+        let (change, catch_up) = (voters(&[1, 2], &[]), [append(4, 2), Commit(4)]);
+        let mut stale = after_replacement(&[append(2, 1), change]);
+        assert_eq!(kind(stale.step(1, &catch_up)), "counts_abandoned_voters");
+
+        let mut reverted = after_replacement(&[append(2, 1), change]);
+        reverted
+            .all(&[1], &[voters(&[1, 2, 3], &[])])
+            .step(1, &catch_up)
+            .unwrap();
+
+        let mut of_entry_1 = after_replacement(&[append(2, 1), Commit(1), change]);
+        of_entry_1.step(1, &catch_up).unwrap();
+    }
 
     #[test]
     fn a_configuration_must_reach_every_replica_with_the_same_log() {

@@ -28,6 +28,8 @@ pub(crate) struct Replica {
     pub log: ReplicaLog,
     /// The configurations under which the replica's next decision may have been made, oldest first.
     pub configurations: Vec<Voters>,
+    /// The last index of the log when the replica adopted its newest configuration.
+    adopted_at: Option<u64>,
     /// Whether the replica's last step reported a commit index.
     has_committed: bool,
     /// The replica counts as holding the entries up to this index, because it has not reported yet, or
@@ -75,7 +77,7 @@ pub(crate) struct ReportedLogs {
     /// Whether a log has had a gap or an entry whose term changed, although the family is not multi-Paxos.
     pub resembles_paxos: bool,
     /// The initial voters, or `None` if the quorums are not known to be majorities of reported voters.
-    founders: Option<Voters>,
+    pub founders: Option<Voters>,
     has_changed_voters: bool,
     replicas: Vec<Replica>,
     /// By index and term.
@@ -157,6 +159,13 @@ impl ReportedLogs {
                 self.begin_step(node, origin);
                 let events = step_order::arrange(&self.replicas, node, origin, events);
                 events.iter().for_each(|event| self.on_event(node, event));
+                if events
+                    .iter()
+                    .any(|it| it.kind() == LogEventKind::Configuration)
+                {
+                    let replica = &mut self.replicas[usize::from(node.0)];
+                    replica.adopted_at = replica.log.last_index();
+                }
                 self.record_commits(node);
             }
             _ => {}
@@ -167,8 +176,12 @@ impl ReportedLogs {
         let last_index = self.appenders.last_key_value().map(|(key, _)| key.0);
         let replica = &mut self.replicas[usize::from(node.0)];
         if std::mem::take(&mut replica.has_committed) {
-            // Keeps two, because a commit may be reported a little after the next configuration.
-            let outdated = replica.configurations.len().saturating_sub(2);
+            // A commit may be reported after the next configuration, but not that of a later entry.
+            let is_established = replica
+                .adopted_at
+                .is_some_and(|it| Some(it) < replica.commit);
+            let kept = if is_established { 1 } else { 2 };
+            let outdated = replica.configurations.len().saturating_sub(kept);
             replica.configurations.drain(..outdated);
         }
         self.step = StepChanges {
