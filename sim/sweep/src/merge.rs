@@ -16,13 +16,13 @@ use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use crate::measured_cost::MeasuredCost;
 use crate::outputs::OutputGuard;
 use crate::result_folder::{
-    self, REPRO_FILE, ResultFolder, RunInfo, failure_folder, is_folder_conflict, read_info,
-    read_summary, repro_path, stored_fingerprint,
+    self, REPRO_FILE, ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, failure_folder,
+    ignore_not_found, is_folder_conflict, read_info, read_summary, repro_path, stored_fingerprint,
 };
 use crate::results::{IndexedResult, MergedResults, results};
 use crate::run_index::RunIndex;
 use crate::seeds::Shard;
-use crate::shrink_failures::remove_surplus_shrunk_files;
+use crate::shrink_failures::{ShortestRuns, remove_surplus_shrunk_files};
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -296,12 +296,21 @@ fn write(
         ResultFolder::create_with_warnings(out, &whole, &set.warnings()).map_err(failed)?;
     let mut tally = Tally::with_known_failures(&whole.known);
     let mut first_shards = BTreeMap::new();
+    let (mut shortest, mut shortest_shards) = (ShortestRuns::default(), BTreeMap::new());
     for line in lines {
         let (number, line) = line.map_err(Error::Input)?;
+        let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.contains(number));
+        let origin = || {
+            Some((
+                fingerprint_of_run(&line.record),
+                shards.iter().position(takes)?,
+            ))
+        };
         if tally.add(&line) {
-            let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.contains(number));
-            let shard = shards.iter().position(takes);
-            first_shards.extend(shard.map(|shard| (fingerprint_of_run(&line.record), shard)));
+            first_shards.extend(origin());
+        }
+        if shortest.add(&whole, &line.record) {
+            shortest_shards.extend(origin());
         }
         folder.add(&line).map_err(failed)?;
         if whole.max_fail.is_some_and(|most| tally.failed() >= most) {
@@ -317,6 +326,12 @@ fn write(
         let kept = failure_folder(path, &stored_fingerprint(path, failure));
         if kept.join(REPRO_FILE).is_file() {
             copy_folder(&kept, &folder.failure_folder(&failure.fingerprint)).map_err(failed)?;
+            let shrunk_by = *shortest_shards.get(&failure.fingerprint).unwrap_or(&shard);
+            for name in [SHRUNK_FILE, SHRUNK_REPORT_FILE] {
+                let [from, to] = [&shards[shrunk_by].path, out]
+                    .map(|it| failure_folder(it, &failure.fingerprint).join(name));
+                ignore_not_found(fs::copy(from, to).map(drop)).map_err(failed)?;
+            }
             failure.repro = Some(repro_path(&failure.fingerprint));
         }
     }
@@ -342,7 +357,7 @@ mod tests {
 
     use super::*;
     use crate::lost_run;
-    use crate::result_folder::{SHRUNK_FILE, lock_folder};
+    use crate::result_folder::lock_folder;
     use crate::seeds::{Seeds, Shard};
     use crate::shrink_failures::SHRUNK_FAILURES_MAX;
     use crate::test_support::{Behaviour, info, sweep_into};

@@ -1,13 +1,15 @@
 //! Shrinks the first failures of a finished sweep.
 //!
-//! Each failure has the same event budget, so merged shards have the same files as an unsharded
-//! sweep.
+//! Each failure is shrunk from its shortest run, with the same event budget. Merged shards therefore have
+//! the same files as an unsharded sweep.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::{fs, io};
 
-use synod_reports::record::Verdict;
+use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
+use synod_reports::tally::failure_of;
 
 use crate::atomic_file::write_atomically;
 use crate::job::JobReport;
@@ -15,6 +17,7 @@ use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
     ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found, replay_beside_report,
 };
+use crate::results::results;
 use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
 use crate::shrink_job::ShrinkResult;
@@ -24,6 +27,39 @@ pub const SHRUNK_FAILURES_MAX: usize = 5;
 
 /// The shrunk reproducer of a failure, or the reason why there is none.
 pub type ShrinkOutcome = Result<ShrinkResult, String>;
+
+/// The run with the fewest events of each failure that is not known. Among equals, the first counts.
+#[derive(Default)]
+pub(crate) struct ShortestRuns(BTreeMap<String, (u64, Failure)>);
+
+impl ShortestRuns {
+    /// Returns whether `record` becomes the shortest run of its failure.
+    pub fn add(&mut self, info: &RunInfo, record: &RunRecord) -> bool {
+        let is_shorter = |run: &Failure| {
+            !info.is_known(run)
+                && self
+                    .0
+                    .get(&run.fingerprint)
+                    .is_none_or(|(events, _)| record.events < *events)
+        };
+        let Some(run) = record
+            .verdict
+            .is_failure()
+            .then(|| failure_of(record))
+            .filter(is_shorter)
+        else {
+            return false;
+        };
+        self.0.insert(run.fingerprint.clone(), (record.events, run));
+        true
+    }
+
+    fn of<'a>(&'a self, failure: &'a Failure) -> &'a Failure {
+        self.0
+            .get(&failure.fingerprint)
+            .map_or(failure, |(_, run)| run)
+    }
+}
 
 /// Returns whether the failure has a reproducer whose runs terminate and are deterministic.
 fn is_shrinkable(failure: &Failure) -> bool {
@@ -71,12 +107,19 @@ pub fn shrink_failures_with_progress(
     let failed = |error| format!("{}: {error}", folder.path().display());
     remove_surplus_shrunk_files(info, failures, folder).map_err(failed)?;
     let roster = RunIndex::of(info);
+    let mut shortest = ShortestRuns::default();
+    if failures.iter().any(|it| it.count > 1 && !info.is_known(it)) {
+        for line in results(folder.path(), info)? {
+            shortest.add(info, &line?.1.record);
+        }
+    }
     let mut items = failures
         .iter()
         .enumerate()
         .filter(|(_, failure)| !info.is_known(failure))
         .take(SHRUNK_FAILURES_MAX)
         .filter(|(_, failure)| is_shrinkable(failure))
+        .map(|(number, failure)| (number, shortest.of(failure)))
         .map(|(number, failure)| Job {
             number: number as u64,
             target: roster.rerun_target(&failure.scenario, failure.seed),
@@ -138,4 +181,35 @@ fn outcome_of(report: JobReport) -> ShrinkOutcome {
             .message
             .unwrap_or_else(|| record.verdict.name().to_owned()))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::seeds::Seeds;
+    use crate::test_support::info;
+
+    #[test]
+    fn the_first_of_the_shortest_runs_stands_for_its_failure() {
+        let (info, mut shortest) = (
+            info(&["a"], Seeds { start: 0, end: 5 }, None, None),
+            ShortestRuns::default(),
+        );
+        let run = |seed, events, verdict| RunRecord {
+            events,
+            ..RunRecord::blank("a", seed, verdict)
+        };
+        let runs = [
+            run(0, 90, Verdict::Safety),
+            run(1, 40, Verdict::Safety),
+            run(2, 40, Verdict::Safety),
+            run(3, 5, Verdict::Pass),
+            run(4, 5, Verdict::Liveness),
+        ];
+        assert_eq!(
+            runs.each_ref().map(|it| shortest.add(&info, it)),
+            [true, true, false, false, true]
+        );
+        assert_eq!(shortest.of(&failure_of(&runs[0])).seed, 1);
+    }
 }
