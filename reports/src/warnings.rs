@@ -11,6 +11,27 @@ pub const LOW_NEXT_INDEX: &str = "warning:low-next-index";
 /// The key that counts the operations of a user's workload which the engine will never execute.
 pub const ALWAYS_REFUSED: &str = "warning:always-refused";
 
+/// The key that counts the stalls of a leader with a healthy quorum.
+pub const LEADER_STALL: &str = "warning:leader-stall";
+
+const EXPLANATIONS: [(&str, &str); 3] = [
+    (
+        ALWAYS_REFUSED,
+        "the engine refused an operation of the workload permanently, so that operation is untested; \
+         it may be too large",
+    ),
+    (
+        LOW_NEXT_INDEX,
+        "a leader's next index was not above its match index; this is safe, but retransmits \
+         acknowledged entries",
+    ),
+    (
+        LEADER_STALL,
+        "a leader with a healthy quorum acknowledged no write for an election timeout; declare \
+         `max_stall_heartbeats` to make that a failure",
+    ),
+];
+
 /// The prefix of a key that marks a run in which a server gave this reply, for which its server file
 /// has no rule.
 pub const UNRECOGNISED_REPLY: &str = "warning:unrecognised-reply:";
@@ -20,7 +41,6 @@ const REPLIES_MAX: usize = 12;
 
 /// Returns a line for each warning in `milestones`, whose values count the noun `unit`.
 pub fn lines(milestones: &BTreeMap<String, u64>, unit: &str) -> impl Iterator<Item = String> {
-    let times = milestones.get(LOW_NEXT_INDEX).into_iter();
     let mut replies = Vec::from_iter(
         milestones
             .iter()
@@ -33,18 +53,13 @@ pub fn lines(milestones: &BTreeMap<String, u64>, unit: &str) -> impl Iterator<It
             count(runs, "run")
         )
     });
-    let refused = milestones.get(ALWAYS_REFUSED).map(|times| {
-        format!(
-            "warning: in {}, the engine refused an operation of the workload permanently, so that \
-             operation is untested; it may be too large",
-            count(*times, unit)
-        )
-    });
-    replies.chain(refused).chain(times.map(move |times| {
-        format!(
-            "warning: in {}, a leader's next index was not above its match index; this is safe, but \
-             retransmits acknowledged entries",
-            count(*times, unit)
-        )
-    }))
+    let counted = EXPLANATIONS
+        .into_iter()
+        .filter_map(move |(key, explanation)| {
+            Some(format!(
+                "warning: in {}, {explanation}",
+                count(*milestones.get(key)?, unit)
+            ))
+        });
+    replies.chain(counted)
 }

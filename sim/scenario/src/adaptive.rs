@@ -21,6 +21,9 @@ const ENTRIES_MIN: i64 = 3;
 /// The number of draws that stand for the picks of a fault.
 const SAMPLES: usize = 8;
 
+/// The highest threshold that is drawn. Every audit reads all keys.
+const THRESHOLD_MAX: i64 = 1024;
+
 impl Scenario {
     /// Returns whether the file sets `adaptive`.
     #[must_use]
@@ -50,6 +53,33 @@ pub fn retain_random_faults(
         let mut samples = (0..SAMPLES).filter_map(draw);
         if !samples.any(|fault| is_useful(&entry.fault, &fault)) {
             entry.weight = 0;
+        }
+    }
+}
+
+/// Adds the numbers around the multiples of `thresholds` to the key counts of a scenario that preloads a
+/// varying number of keys. They start a little lower, because a state has a few other keys.
+#[doc(hidden)]
+pub fn add_thresholds(scenario: &mut Scenario, thresholds: &[u32]) {
+    let preloads = scenario.faults().any(|it| it.verb() == "preload");
+    let keys = scenario.workload.as_mut().and_then(|it| it.keys.as_mut());
+    let Some(keys) = keys
+        .map(|it| it.get_mut())
+        .filter(|it| preloads && it.min() < it.max())
+    else {
+        return;
+    };
+    let usual = keys.max();
+    for threshold in thresholds
+        .iter()
+        .map(|it| i64::from(*it))
+        .filter(|it| (1..=THRESHOLD_MAX).contains(it))
+    {
+        for size in (1..=3)
+            .map(|it| it * threshold)
+            .filter(|it| *it <= usual.max(threshold))
+        {
+            keys.add_option((size - 2).max(1), size + 1);
         }
     }
 }

@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::embedded;
 use crate::library::Library;
 use crate::load::Loaded;
 use crate::model::Scenario;
@@ -40,9 +41,13 @@ impl DefaultSuite {
     /// Fails if a scenario or an entry of `sets` is invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         let mut suite = Self::of_files(library, sets, |name| {
-            !EXCLUDED_FOLDERS
-                .iter()
-                .any(|folder| name.starts_with(folder))
+            // The weights of these scenarios are for the suite of slow engines.
+            let is_short =
+                name.starts_with(SHORT_FOLDER) && embedded::files().iter().any(|it| it.0 == name);
+            !is_short
+                && !EXCLUDED_FOLDERS
+                    .iter()
+                    .any(|folder| name.starts_with(folder))
         })?;
         suite.retain(|scenario| scenario.weight > 0);
         Ok(suite)

@@ -97,6 +97,10 @@ pub enum Operation {
     Lock(Span),
     /// Ends the workload, and delays the writes after the heal.
     Quiesce,
+    /// Writes each key of the workload once.
+    Preload,
+    /// Leaves this much free space, in parts per million of the space in use.
+    LimitDiskRoom(u32),
 }
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.

@@ -66,6 +66,7 @@ register! {
     stale_disk,
     clocks,
     burst,
+    preload,
     lock,
     quiesce,
     invoke_at,

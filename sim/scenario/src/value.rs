@@ -60,6 +60,11 @@ impl<U: Unit> Ranged<U> {
         &self.options
     }
 
+    /// Adds an inclusive range to pick from.
+    pub(crate) fn add_option(&mut self, low: i64, high: i64) {
+        self.options.push((low, high));
+    }
+
     /// Returns the same numbers in another unit.
     pub(super) fn cast<V>(&self) -> Ranged<V> {
         Ranged {

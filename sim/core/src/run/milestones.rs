@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
 use synod_reports::markers::{ALWAYS, SOMETIMES};
-use synod_reports::warnings::{ALWAYS_REFUSED, LOW_NEXT_INDEX};
+use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX};
 use synod_scenario::fault::NonCoreFault;
 
 use super::state::Run;
@@ -35,6 +35,7 @@ impl<J: TestOracle> Run<J> {
         let assertions = sometimes.chain(self.world.always().iter().map(|it| (ALWAYS, it)));
         let warnings = [
             (LOW_NEXT_INDEX, self.world.low_next_indexes()),
+            (LEADER_STALL, self.world.stalls().warnings),
             (ALWAYS_REFUSED, self.world.permanent_refusals()),
         ];
         let warnings = warnings.into_iter().filter(|(_, times)| *times > 0);

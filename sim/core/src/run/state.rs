@@ -487,6 +487,15 @@ impl<J: TestOracle> Run<J> {
         {
             return Err(RunFailure::safety(MUTUAL_EXCLUSION, reason.clone()));
         }
+        if let Some(reason) = &self.world.stalls().violation
+            && self.check_filter.is_enabled(ProgressChecker::NAME)
+        {
+            return Err(RunFailure::new(
+                Verdict::Liveness,
+                ProgressChecker::NAME,
+                reason.clone(),
+            ));
+        }
         if !self.world.has_ended() {
             return self.check_command_results();
         }

@@ -49,6 +49,7 @@ mod forks_and_branches;
 mod halts_and_stalls;
 mod healing;
 mod injected_bug_counts;
+mod leader_stalls;
 mod leaderless;
 mod membership_budget;
 mod operator;
@@ -58,12 +59,22 @@ mod recording_choices;
 mod replica_lag;
 mod script_order;
 mod scripts;
+mod state_size;
 mod stream_independence;
 mod stuck_replicas;
 mod targeted_faults;
 
 fn spec(plan: Plan) -> RunSpec {
     RunSpec::new(plan)
+}
+
+/// Returns the plan of a scenario with these keys.
+fn plan_from(keys: &str) -> Plan {
+    let text = format!("format = 1\ntitle = 't'\nwhy = 'w'\n{keys}");
+    draw(
+        &synod_scenario::load::parse("x", &text, &[], &names()).unwrap(),
+        1,
+    )
 }
 
 /// Runs `plan` without trace checkers. Returns the verdict, the check and the message.

@@ -14,6 +14,7 @@ mod values;
 pub(super) mod workload;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::ClientCodec;
@@ -65,6 +66,8 @@ pub(super) struct Clients {
     working: bool,
     /// Whether a fault has asked for an idle period after the heal.
     pub(super) is_quiesced: bool,
+    /// The keys that a `preload` has yet to write.
+    keys_to_preload: Range<usize>,
     retry_order: RetryOrder,
     /// One bit for each machine that is missing from the clients' address list. A client still uses
     /// such a machine if it was redirected there or has been served there.
@@ -103,12 +106,16 @@ impl Clients {
             workload: config.plan.workload.clone(),
             each: (0..count).map(client).collect(),
             keys,
-            variations: ValueVariations::of(&config.plan),
+            variations: ValueVariations::of(
+                &config.plan,
+                config.subject.capabilities().byte_thresholds,
+            ),
             own: config
                 .workload
                 .map(|it| OwnOperations::new(it, config.payloads.clone())),
             working: false,
             is_quiesced: false,
+            keys_to_preload: 0..0,
             retry_order: RetryOrder::Random,
             unlisted: 0,
             route: None,

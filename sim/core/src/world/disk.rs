@@ -638,12 +638,14 @@ impl Disk {
         }
     }
 
-    /// Returns the number of free sectors.
     fn free_sectors(&self) -> u64 {
+        self.free_bytes() / SECTOR_BYTES
+    }
+
+    pub(crate) fn free_bytes(&self) -> u64 {
         self.capacity
             .saturating_sub(self.occupied_bytes)
             .saturating_sub(self.used_bytes())
-            / SECTOR_BYTES
     }
 
     fn file(&self, file: FileId) -> &File {

@@ -7,8 +7,9 @@ mod host;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event_record::FaultStage;
+use synod_scenario::choices::PPM_CERTAIN;
 use synod_scenario::fault::{Fault, MessageFilter, ReplicaTarget};
-use synod_scenario::kinds::{FaultHost, Operation, Trait};
+use synod_scenario::kinds::{DiskImpairment, FaultHost, Operation, Trait};
 
 use self::host::Host;
 use super::config::RunConfig;
@@ -135,11 +136,31 @@ impl<'o> Environment<'_, 'o> {
                 self.filter_messages(fault, filter, FilterFault::Jitter(*ppm, *most));
             }
             Operation::ImpairDisk(effect, files) => fault.disk.push((*effect, files.clone())),
+            Operation::LimitDiskRoom(ppm) => self.limit_disk_room(fault, *ppm),
             Operation::SlowCpu(by) => fault.step_time = Some(*by),
             _ => return false,
         }
         fault.open_scopes(operation, &mut self.ctx.fault_counts);
         true
+    }
+
+    fn limit_disk_room(&mut self, fault: &mut ActiveFault, ppm: u32) {
+        let surplus = |node: &Node| {
+            let disk = &self.machines[*node].disk;
+            let room = disk.used_bytes() * u64::from(ppm) / u64::from(PPM_CERTAIN);
+            disk.free_bytes().saturating_sub(room)
+        };
+        let bytes = fault.nodes.iter().map(surplus).min().unwrap_or(0);
+        for node in fault.nodes.iter().filter(|_| bytes > 0) {
+            fault.count(
+                self.ctx,
+                *node,
+                format_args!("other files take {bytes} bytes"),
+            );
+        }
+        fault
+            .disk
+            .push((DiskImpairment::Occupy(bytes), String::new()));
     }
 
     fn filter_messages(&mut self, fault: &mut ActiveFault, aim: &MessageFilter, what: FilterFault) {
@@ -153,6 +174,9 @@ impl<'o> Environment<'_, 'o> {
         let (number, fault) = (active.number, &active.fault);
         let is_instantaneous =
             !matches!(fault, Fault::Before(..)) && fault.definition().has(Trait::Instantaneous);
+        self.trackers
+            .stalls
+            .on_fault(&active, self.ctx.now, self.ctx.replicas);
         self.nemesis.active.push(active.clone());
         self.recompute_combined_effects(&active);
         if let Some(hold) = hold.filter(|_| !is_instantaneous) {

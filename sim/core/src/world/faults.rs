@@ -110,6 +110,7 @@ impl FaultInjector<'_, '_> {
                 | Operation::Burst(_)
                 | Operation::Lock(_)
                 | Operation::Quiesce
+                | Operation::Preload
                 | Operation::Route(..) => return true,
                 Operation::WriteDisk(node, ..) => vec![*node],
                 _ => fault.nodes.clone(),
@@ -132,6 +133,7 @@ impl FaultInjector<'_, '_> {
                     clients.start_burst(ctx, &mut cluster.network, number, burst)
                 }
                 Operation::Lock(ttl) => locks::start(cluster, number, ttl),
+                Operation::Preload => clients.preload(ctx, &mut cluster.network, number),
                 Operation::Quiesce => clients.quiesce(ctx, number),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),

@@ -1,5 +1,6 @@
 //! Sending the messages and replies of a step, and what the simulator learns from them.
 
+use synod_adapter::Action;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::MISUSE_PREFIX;
@@ -18,8 +19,8 @@ use super::lend;
 use super::machine::Machines;
 use super::network::{Network, Sent};
 use super::operator::monitor::MembershipMonitor;
-use super::trackers::Trackers;
 use super::trackers::leaders::LeaderUpdate;
+use super::trackers::{Trackers, stalls};
 
 /// Passes the outputs of replicas to the trackers, the audits and the network.
 pub(super) struct Outbox<'a, 'o> {
@@ -86,7 +87,12 @@ impl<'o> Outbox<'_, 'o> {
             Ok(None) => return,
             Err(problem) => panic!("{MISUSE_PREFIX}{node} replies to {to}, but {problem}"),
         };
-        self.audits.quorum_audit_due |= match self.clients.on_sent(self.ctx, to.0, &bytes) {
+        let (acknowledgement, request) = self.clients.on_sent(self.ctx, to.0, &bytes);
+        if let Some(write) = request.filter(|it| it.call.action != Action::Get) {
+            let sent = (write.was_sent_once() && write.asked == node).then_some(write.since.time);
+            stalls::on_write(self, node, sent);
+        }
+        self.audits.quorum_audit_due |= match acknowledgement {
             Acknowledgement::Sampled => true,
             Acknowledgement::Eligible => {
                 self.audits.is_targeted() && self.trackers.is_premature_ack(self.config, &bytes)

@@ -8,6 +8,7 @@ pub(super) mod durability;
 pub(super) mod leaders;
 mod requests;
 mod sometimes;
+pub(super) mod stalls;
 mod voters;
 
 use synod_adapter::ids::Node;
@@ -22,6 +23,7 @@ use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
 use self::requests::RequestTracker;
 use self::sometimes::SometimesTracker;
+use self::stalls::StallTracker;
 use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
@@ -33,6 +35,7 @@ pub(super) struct Trackers {
     pub leaders: LeaderTracker,
     pub requests: RequestTracker,
     pub sometimes: SometimesTracker,
+    pub stalls: StallTracker,
     /// The other trackers have copies of this.
     pub voters: BallotVoters,
     /// Present if a fault or the branching search depends on recent accepts.
@@ -54,6 +57,7 @@ impl Trackers {
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
             requests: RequestTracker::default(),
             sometimes: SometimesTracker::default(),
+            stalls: StallTracker::new(config),
             accepts: None,
             durability: None,
             participation: None,

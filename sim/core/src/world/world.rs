@@ -42,6 +42,7 @@ use super::recovery_audit::{self, RecoveryStall};
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
+use super::trackers::stalls::StallTracker;
 
 /// A simulated cluster: replicas with their disks and clocks, clients, the network and the faults.
 ///
@@ -268,6 +269,10 @@ impl<O: Observer> World<O> {
 
     pub(crate) const fn command_results(&self) -> &ResultChecker {
         &self.sim.cluster.membership.results
+    }
+
+    pub(crate) const fn stalls(&self) -> &StallTracker {
+        &self.sim.cluster.trackers.stalls
     }
 
     pub(crate) const fn lock_checker(&self) -> &LockChecker {

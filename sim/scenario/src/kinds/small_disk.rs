@@ -17,7 +17,34 @@ kinds! {
         traits: &[Storage, DiskIo, MayHalt],
         start: start,
     }
+
+    /// Reduces the free space of disks to a share of the space in use, whatever the size of the state.
+    ///
+    /// All selected disks get the capacity that leaves this room on the fullest of them.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "5s"
+    /// tight-disk = { replicas = "all", room = "50%" }
+    /// ```
+    "tight-disk": ValueKind::Table(&TIGHT), action(&["nearly-full"]) => {
+        traits: &[Storage, DiskIo, MayHalt],
+        start: |fault, host| host.apply(Operation::LimitDiskRoom(fault.get("room"))),
+    }
 }
+
+static TIGHT: Table = Table::new(
+    "a key of `tight-disk`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The free space, as a share of the space that is in use when the fault starts.
+            "room": RATE, required();
+        },
+        REPLICA_TRIGGER
+    ],
+);
 
 static TABLE: Table = Table::new(
     "a key of `small-disk`",

@@ -9,6 +9,8 @@ use crate::world::context::Context;
 use crate::world::counters::Effect;
 use crate::world::network::Network;
 
+const PRELOAD_CONCURRENCY: u32 = 16;
+
 /// One client's part of the bursts in progress.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct BurstShare {
@@ -45,6 +47,21 @@ impl Clients {
             };
             self.work(ctx, network, client.0);
         }
+    }
+
+    /// Makes the next operations write each key once, and starts that many.
+    pub fn preload(&mut self, ctx: &mut Context<'_>, network: &mut Network, fault: FaultNumber) {
+        if !self.working {
+            return;
+        }
+        *ctx.counters.named.entry("preload").or_default() += 1;
+        self.keys_to_preload = 0..self.workload.keys.into();
+        let burst = Burst {
+            operations: self.workload.keys.into(),
+            concurrency: PRELOAD_CONCURRENCY,
+            hot: false,
+        };
+        self.start_burst(ctx, network, fault, burst);
     }
 
     /// Starts as many of the extra operations of `client` as may be open.

@@ -92,14 +92,18 @@ impl Clients {
         let choices = &mut *ctx.choices;
         choices.about(DecisionTarget::Request(client, number));
         let mut drawn = self.keys.draw(&self.workload, client, choices)?;
-        if hot {
+        let preloaded = self.keys_to_preload.next();
+        if let Some(key) = preloaded {
+            drawn = self.keys.first_write(key);
+        } else if hot {
             drawn.key = self.keys.hot_key(drawn.key);
         }
-        let on_refusal = if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) {
-            OnRefusal::Fail
-        } else {
-            OnRefusal::Retry
-        };
+        let on_refusal =
+            if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) && preloaded.is_none() {
+                OnRefusal::Fail
+            } else {
+                OnRefusal::Retry
+            };
         let second = choices.draw(label(Topic::Second), 1 << 32);
         let audit = choices.draw(label(Topic::Audit), 1 << 32);
 

@@ -9,7 +9,7 @@ use synod_port::files::Bytes;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::Clients;
-use super::client::{BACKOFF, OnRefusal, Purpose, SessionState};
+use super::client::{BACKOFF, OnRefusal, Purpose, Request, SessionState};
 use crate::world::context::Context;
 use crate::world::counters::Milestone;
 use crate::world::network::Network;
@@ -64,8 +64,13 @@ impl Clients {
     }
 
     /// Records a reply at the time that a replica sends it. For audits, the first acknowledgement
-    /// of a request counts from this time, even if it never arrives.
-    pub fn on_sent(&mut self, ctx: &mut Context<'_>, client: u16, bytes: &[u8]) -> Acknowledgement {
+    /// of a request counts from this time, even if it never arrives. Also returns that request.
+    pub fn on_sent(
+        &mut self,
+        ctx: &mut Context<'_>,
+        client: u16,
+        bytes: &[u8],
+    ) -> (Acknowledgement, Option<&Request>) {
         let Some(ClientReply::Done {
             session,
             sequence,
@@ -73,18 +78,18 @@ impl Clients {
             result,
         }) = self.dialect.reply(bytes)
         else {
-            return Acknowledgement::Ineligible;
+            return (Acknowledgement::Ineligible, None);
         };
         let state = &mut self.each[usize::from(client)];
         let index = state.find(session, sequence);
         let request = index.map(|index| &mut state.requests[index]);
         let Some(request) = request.filter(|it| it.sent.is_none() && it.weak_mode().is_none())
         else {
-            return Acknowledgement::Ineligible;
+            return (Acknowledgement::Ineligible, None);
         };
         request.sent = Some(Outcome::Ok { result, place });
         if request.purpose == Purpose::Audit {
-            return Acknowledgement::Ineligible;
+            return (Acknowledgement::Ineligible, None);
         }
         let one_in = if std::mem::take(&mut ctx.recently_disrupted) {
             AUDIT_ONE_IN_EVENTFUL
@@ -92,9 +97,9 @@ impl Clients {
             AUDIT_ONE_IN
         };
         if (request.audit * one_in) >> 32 == 0 {
-            Acknowledgement::Sampled
+            (Acknowledgement::Sampled, Some(request))
         } else {
-            Acknowledgement::Eligible
+            (Acknowledgement::Eligible, Some(request))
         }
     }
 

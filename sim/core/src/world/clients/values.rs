@@ -24,7 +24,7 @@ pub(super) struct ValueVariations {
 }
 
 impl ValueVariations {
-    pub fn of(plan: &Plan) -> Self {
+    pub fn of(plan: &Plan, thresholds: &[u32]) -> Self {
         let knobs = &plan.cluster.knobs;
         let segments = [knobs.segment, knobs.segment_after_restart].into_iter();
         let limits = segments.filter_map(|bytes| (bytes as usize / 2).checked_sub(RECORD_OVERHEAD));
@@ -36,7 +36,8 @@ impl ValueVariations {
             knobs.message as usize,
             VALUE_MAX,
         ]
-        .into_iter();
+        .into_iter()
+        .chain(thresholds.iter().map(|bytes| *bytes as usize));
         Self {
             boundaries_ppm: plan.workload.boundaries,
             repeats_ppm: plan.workload.repeats,
@@ -92,7 +93,7 @@ mod tests {
     use crate::world::testing;
 
     fn written(plan: &Plan) -> Vec<Text> {
-        let (variations, mut choices) = (ValueVariations::of(plan), SeededSource::new(1));
+        let (variations, mut choices) = (ValueVariations::of(plan, &[300]), SeededSource::new(1));
         let seen = Text::from(&b"seen"[..]);
         let put = |_| {
             let mut action = Action::Put(Text::from(&b"p3.17"[..]));
@@ -102,7 +103,7 @@ mod tests {
             };
             value
         };
-        (0..3000).map(put).collect()
+        (0..6000).map(put).collect()
     }
 
     #[test]
@@ -113,7 +114,21 @@ mod tests {
         let values = written(&plan);
         assert!(values.iter().all(|value| value.starts_with(b"p3.17")));
         let lengths: BTreeSet<usize> = values.iter().map(|value| value.len()).collect();
-        for length in [63, 64, 65, 511, 512, 513, 512 - 40, 699, 700, 701, 1400] {
+        for length in [
+            63,
+            64,
+            65,
+            511,
+            512,
+            513,
+            512 - 40,
+            699,
+            700,
+            701,
+            1400,
+            300,
+            901,
+        ] {
             assert!(lengths.contains(&length), "{length}");
         }
         assert_eq!(lengths.last(), Some(&(3 * 512 + 1)));
@@ -124,6 +139,6 @@ mod tests {
         let mut plan = testing::plan(3);
         plan.workload.repeats = PPM_CERTAIN / 3;
         let repeated = written(&plan).into_iter().filter(|it| **it == *b"seen");
-        assert!((900..1100).contains(&repeated.count()));
+        assert!((1850..2150).contains(&repeated.count()));
     }
 }

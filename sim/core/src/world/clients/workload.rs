@@ -150,6 +150,21 @@ impl Keys {
         })
     }
 
+    /// Returns the operation that creates `key`.
+    pub(crate) const fn first_write(&self, key: usize) -> OperationTemplate {
+        let kind = if key < self.plain {
+            Kind::Put
+        } else {
+            Kind::Append
+        };
+        OperationTemplate {
+            key,
+            kind,
+            duplicate: false,
+            abandon: false,
+        }
+    }
+
     /// Returns the first key that takes the same operations as `key`.
     pub(crate) const fn hot_key(&self, key: usize) -> usize {
         if key < self.plain { 0 } else { self.plain }

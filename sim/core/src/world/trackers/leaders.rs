@@ -112,6 +112,12 @@ impl LeaderTracker {
         led.is_some_and(|led| now - led.since <= within)
     }
 
+    /// Returns the time at which `node` first acted as leader at the highest ballot, if it has.
+    pub fn leads_since(&self, node: Node) -> Option<Instant> {
+        let (led, winner) = (self.ballots(node).led?, self.highest?);
+        (winner.node == node && winner.ballot == led.ballot).then_some(led.since)
+    }
+
     /// Returns whether messages have shown a leader, but never a candidate.
     pub fn shows_only_leaders(&self) -> bool {
         self.highest.is_some() && self.replicas.iter().all(|it| it.campaigned.is_none())

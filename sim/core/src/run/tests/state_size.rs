@@ -1,0 +1,33 @@
+//! The faults that set the size of the state, or depend on it.
+
+use super::*;
+
+fn record(steps: &str) -> RunRecord {
+    let plan = plan_from(&format!(
+        "workload = {{ operations = 1, keys = 30, value-size = '1KiB', mix = {{ get = 1 }} }}\nheal.at = '3s'\n{steps}"
+    ));
+    run_with_checker(&spec(plan), &Synod, ()).record
+}
+
+#[test]
+fn a_preload_writes_each_key_once() {
+    let record = record("[[step]]\npreload = {}");
+    assert_eq!(
+        (record.verdict, record.operations["put"].answered),
+        (Verdict::Pass, 30)
+    );
+}
+
+#[test]
+fn the_room_of_a_tight_disk_follows_the_space_in_use() {
+    let is_written = |before: &str, room: &str| {
+        let record = record(&format!(
+            "{before}[[step]]\nat = '1s'\ntight-disk = {{ replicas = 'all', room = '{room}' }}\n[[step]]\npreload = {{}}"
+        ));
+        record.service.unwrap().longest_silence < 1_000_000
+    };
+    let large = "[[step]]\nafter = '200ms'\npreload = {}\n".repeat(4);
+    assert!(is_written(&large, "100%"));
+    assert!(!is_written(&large, "0%"));
+    assert!(!is_written("", "100%"));
+}
