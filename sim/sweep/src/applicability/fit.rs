@@ -4,7 +4,7 @@ use std::iter::repeat_n;
 
 use synod_adapter::Action;
 use synod_adapter::process::Subject;
-use synod_scenario::adaptive::{MARK, retain_random_faults};
+use synod_scenario::adaptive::{MARK, add_thresholds, retain_random_faults};
 use synod_scenario::log_medium::LogMedium;
 use synod_scenario::model::{Scenario, Verb};
 use synod_scenario::plan::draw::draw;
@@ -24,6 +24,7 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
         return;
     }
     fit_options(scenario, subject);
+    add_thresholds(scenario, subject.capabilities().count_thresholds);
     // Another size could lack the named voters, or the spares.
     if let Some(sizes) = scenario.cluster.replicas.as_mut().map(|it| it.get_mut())
         && (scenario.cluster.voters.is_none() || subject.native_server().is_none())
@@ -116,14 +117,80 @@ fn fit_options(scenario: &mut Scenario, subject: &dyn Subject) {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
+    use synod_scenario::default_suite::DefaultSuite;
     use synod_scenario::library::Library;
     use synod_scenario::plan::Plan;
 
     use super::*;
     use crate::applicability::why_inapplicable;
+
+    #[test]
+    fn a_preloaded_state_has_sizes_around_the_thresholds() {
+        let sizes = |subject: &dyn Subject| {
+            let mut scenario = Library::standard(&names())
+                .unwrap()
+                .get("swarm/large-state")
+                .unwrap();
+            fit(&mut scenario, subject);
+            Vec::from_iter((0..200).map(|seed| draw(&scenario, seed).workload.keys))
+        };
+        let declared = sizes(&Synod);
+        assert!(
+            [63, 64, 65, 127, 128, 129, 255, 256, 257]
+                .iter()
+                .all(|it| declared.contains(it))
+        );
+        assert!(!sizes(&Abd).contains(&256));
+    }
+
+    #[test]
+    fn every_feature_has_a_share_of_any_300_seeds() {
+        let mut suite = DefaultSuite::of(&Library::standard(&names()).unwrap(), &[]).unwrap();
+        suite.retain(|it| why_inapplicable(&Synod, None, it).is_none() || it.subject.is_some());
+        suite.edit(|it| fit(it, &Synod));
+        for first in [0, 1_000, 7_654_321] {
+            let mut runs = BTreeMap::<String, u32>::new();
+            for seed in first..first + 300 {
+                let scenario = suite.scenario(seed).unwrap();
+                let plan = draw(scenario, seed);
+                let (knobs, reads) = (&plan.cluster.knobs, plan.workload.reads.mix);
+                let has = |kind: &str| plan.faults().any(|it| it.kind() == kind);
+                let features = [
+                    (
+                        "client library",
+                        scenario.subject.as_deref() == Some("forwarding"),
+                    ),
+                    (
+                        "restart under a lease",
+                        knobs.reads.lease.is_some() && has("reboot"),
+                    ),
+                    ("persistent memory", knobs.ring.is_some()),
+                    ("follower reads", reads.follower > 0),
+                    ("reads at a position", reads.position > 0),
+                    ("stale reads", reads.stale > 0),
+                ];
+                let faults =
+                    ["preload", "quiesce", "reconfigure", "transfer"].map(|it| (it, has(it)));
+                for (name, is_drawn) in features.into_iter().chain(faults) {
+                    *runs.entry(name.to_owned()).or_default() += u32::from(is_drawn);
+                }
+                // With a veto, random faults can leave no possible leader.
+                for option in Synod.settings().iter().filter(|it| it.name != "veto") {
+                    for value in option.values {
+                        let is_drawn = knobs.own.get(option.name).is_some_and(|it| it == value);
+                        *runs.entry(format!("{}={value}", option.name)).or_default() +=
+                            u32::from(is_drawn);
+                    }
+                }
+            }
+            assert!(runs.values().all(|runs| *runs >= 5), "{first}: {runs:?}");
+        }
+    }
 
     #[test]
     fn the_general_scenarios_apply_to_any_engine_and_draw_only_what_it_has() {
