@@ -306,4 +306,9 @@ impl ReplicatedLog for Log {
         self.runtime
             .within(|| waking_in_order(|| self.store.on_stored()));
     }
+
+    /// openraft's default `max_payload_entries`.
+    const COUNT_THRESHOLDS: &'static [u32] = &[300];
+    /// openraft needs no timer to commit. This leaves room for the writes that it stores one by one.
+    const MAX_STALL_HEARTBEATS: Option<u32> = Some(2);
 }

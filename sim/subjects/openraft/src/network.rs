@@ -61,7 +61,7 @@ impl Network {
 }
 
 /// The RPC client for one peer.
-pub struct Link(Network, Node);
+pub struct Link(Network, pub Node);
 
 impl Link {
     /// Sends a request once, and waits for its response without a timeout.

@@ -1,18 +1,28 @@
 //! The RPCs of openraft 0.9.
 
+use std::io::Cursor;
+
+use futures::future::{FutureExt, select};
 use openraft::EmptyNode;
-use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed};
+use openraft::error::{
+    Fatal, InstallSnapshotError, RPCError, RaftError, RemoteError, ReplicationClosed,
+};
+use openraft::network::snapshot_transport::{Chunked, SnapshotTransport};
 use openraft::network::{RPCOption, RaftNetwork};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
+    VoteRequest, VoteResponse,
+};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use crate::network::Link;
-use crate::version::{Meta, Raft, Snapshot, Types, Vote};
+use crate::network::{IDS, Link};
+use crate::version::{Meta, Raft, Snapshot, Types, Vote, WHOLE};
 
 pub type NetworkError = openraft::error::NetworkError;
 pub type StreamingError = openraft::error::StreamingError<Types, Fatal<u64>>;
 pub type SnapshotResponse = openraft::raft::SnapshotResponse<u64>;
+type ChunkError = RaftError<u64, InstallSnapshotError>;
 type RpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
 
 #[rustfmt::skip]
@@ -25,6 +35,7 @@ pub enum Request {
     Vote(VoteRequest<u64>),
     Append(AppendEntriesRequest<Types>),
     Snapshot(Vote, Meta, ByteBuf),
+    Chunk(InstallSnapshotRequest<Types>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -32,6 +43,7 @@ pub enum Response {
     Vote(VoteResponse<u64>),
     Append(AppendEntriesResponse<u64>),
     Snapshot(SnapshotResponse),
+    Chunk(Result<InstallSnapshotResponse<u64>, InstallSnapshotError>),
 }
 
 impl Request {
@@ -44,6 +56,7 @@ impl Request {
             }
             Self::Append(request) => ("accept", Some(&request.vote)),
             Self::Snapshot(vote, ..) => ("catch-up-reply", Some(vote)),
+            Self::Chunk(request) => ("catch-up-reply", Some(&request.vote)),
         }
     }
 }
@@ -53,7 +66,7 @@ impl Response {
         match self {
             Self::Vote(_) => "promise",
             Self::Append(_) => "accepted",
-            Self::Snapshot(_) => "snapshot-taken",
+            Self::Snapshot(_) | Self::Chunk(_) => "snapshot-taken",
         }
     }
 }
@@ -63,8 +76,12 @@ pub async fn handle(raft: Raft, rpc: Request) -> Option<Response> {
     Some(match rpc {
         Request::Vote(request) => Response::Vote(raft.vote(request).await.ok()?),
         Request::Append(request) => Response::Append(raft.append_entries(request).await.ok()?),
+        Request::Chunk(request) => Response::Chunk(match raft.install_snapshot(request).await {
+            Ok(response) => Ok(response),
+            Err(error) => Err(error.into_api_error()?),
+        }),
         Request::Snapshot(vote, meta, state) => {
-            let snapshot = Box::new(state);
+            let snapshot = Box::new(Cursor::new(state.into_vec()));
             let taken = raft.install_full_snapshot(vote, Snapshot { meta, snapshot });
             Response::Snapshot(taken.await.ok()?)
         }
@@ -94,6 +111,18 @@ impl RaftNetwork<Types> for Link {
         }
     }
 
+    async fn install_snapshot(
+        &mut self,
+        request: InstallSnapshotRequest<Types>,
+        _: RPCOption,
+    ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, EmptyNode, ChunkError>> {
+        let remote = |error| RemoteError::new(IDS.of(self.1), RaftError::APIError(error)).into();
+        match self.call(Request::Chunk(request)).await? {
+            Response::Chunk(response) => response.map_err(remote),
+            _ => unreachable!("a response has the type of its request"),
+        }
+    }
+
     async fn full_snapshot(
         &mut self,
         vote: Vote,
@@ -101,7 +130,17 @@ impl RaftNetwork<Types> for Link {
         cancel: impl Future<Output = ReplicationClosed>,
         option: RPCOption,
     ) -> Result<SnapshotResponse, StreamingError> {
-        let rpc = Request::Snapshot(vote, snapshot.meta, *snapshot.snapshot);
+        if option.snapshot_chunk_size() != Some(WHOLE) {
+            // Only later releases of 0.9 give a `'static` future, and their transport needs one.
+            let (forward, cancelled) = cancel.remote_handle();
+            let transfer = Chunked::send_snapshot(self, vote, snapshot, cancelled, option);
+            let forward = forward.then(|()| std::future::pending());
+            return select(Box::pin(forward), Box::pin(transfer))
+                .await
+                .factor_first()
+                .0;
+        }
+        let rpc = Request::Snapshot(vote, snapshot.meta, snapshot.snapshot.into_inner().into());
         self.send_snapshot(rpc, option.hard_ttl(), cancel).await
     }
 }

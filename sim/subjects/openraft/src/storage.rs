@@ -1,6 +1,7 @@
 //! The storage traits of openraft 0.9, implemented by the [`Store`].
 
 use std::fmt::Debug;
+use std::io::Cursor;
 use std::ops::RangeBounds;
 
 use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
@@ -94,12 +95,16 @@ impl RaftStateMachine<Types> for Store {
         })
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> StorageResult<Box<ByteBuf>> {
+    async fn begin_receiving_snapshot(&mut self) -> StorageResult<Box<Cursor<Vec<u8>>>> {
         Ok(Box::default())
     }
 
-    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<ByteBuf>) -> StorageResult<()> {
-        self.install(meta, *snapshot).await;
+    async fn install_snapshot(
+        &mut self,
+        meta: &Meta,
+        snapshot: Box<Cursor<Vec<u8>>>,
+    ) -> StorageResult<()> {
+        self.install(meta, snapshot.into_inner().into()).await;
         Ok(())
     }
 
@@ -115,6 +120,6 @@ impl RaftSnapshotBuilder<Types> for Builder {
 }
 
 fn snapshot((meta, state): (Meta, ByteBuf)) -> Snapshot {
-    let snapshot = Box::new(state);
+    let snapshot = Box::new(Cursor::new(state.into_vec()));
     Snapshot { meta, snapshot }
 }

@@ -1,6 +1,7 @@
 //! The types, options and calls that are specific to openraft 0.9.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Cursor;
 
 use openraft::{Config, EmptyNode, EntryPayload};
 use serde_bytes::ByteBuf;
@@ -14,7 +15,7 @@ openraft::declare_raft_types!(
         D = ByteBuf,
         R = Applied,
         Node = EmptyNode,
-        SnapshotData = ByteBuf,
+        SnapshotData = Cursor<Vec<u8>>,
         AsyncRuntime = Simulated,
 );
 
@@ -28,7 +29,14 @@ pub type Membership = openraft::Membership<u64, EmptyNode>;
 pub type StoredMembership = openraft::StoredMembership<u64, EmptyNode>;
 
 pub const NAME: &str = "openraft";
-pub const SETTINGS: &[SubjectOption] = &[INSTALLATION, COMPACTION, SNAPSHOTS, VOTERS, BATCHING];
+pub const SETTINGS: &[SubjectOption] = &[
+    INSTALLATION,
+    COMPACTION,
+    SNAPSHOTS,
+    TRANSFER,
+    VOTERS,
+    BATCHING,
+];
 pub const TRANSFERS_LEADERSHIP: bool = false;
 
 const INSTALLATION: SubjectOption = SubjectOption {
@@ -38,8 +46,23 @@ const INSTALLATION: SubjectOption = SubjectOption {
           for it, as with separate files, or atomically with the purge.",
 };
 
-/// Adds the settings that only this release has, of which there are none.
-pub fn complete_config(config: Config, _: &Setup) -> Config {
+const TRANSFER: SubjectOption = SubjectOption {
+    name: "transfer",
+    values: &["whole", "chunked"],
+    doc: "Whether the adapter sends a snapshot itself, or openraft's default transport does.",
+};
+
+/// The chunk size that selects the adapter's own transfer.
+pub const WHOLE: usize = usize::MAX;
+
+/// Adds the settings that only this release has.
+pub fn complete_config(mut config: Config, setup: &Setup) -> Config {
+    if setup.option(TRANSFER.name) == Some("chunked") {
+        // openraft retransmits a chunk only after this time.
+        config.install_snapshot_timeout = config.election_timeout_max;
+    } else {
+        config.snapshot_max_chunk_size = WHOLE as u64;
+    }
     config
 }
 
