@@ -15,9 +15,9 @@ jobs:
       matrix:
         # A Linux program needs the glibc that it was linked against, which is 2.36 in this image.
         include:
-          - { platform: linux-x86_64, os: ubuntu-24.04, container: "rust:1-bookworm" }
-          - { platform: linux-aarch64, os: ubuntu-24.04-arm, container: "rust:1-bookworm" }
-          - { platform: macos-aarch64, os: macos-latest }
+          - { platform: linux-x86_64, os: ubuntu-24.04, container: "rust:1.95-bookworm" }
+          - { platform: linux-aarch64, os: ubuntu-24.04-arm, container: "rust:1.95-bookworm" }
+          - { platform: macos-aarch64, os: macos-15 }
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
     timeout-minutes: 60
@@ -51,7 +51,7 @@ jobs:
   publish:
     if: github.ref_type == 'tag'
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
