@@ -102,7 +102,7 @@ fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
     }
     (!gaps.is_empty()).then(|| {
         format!(
-            "{title} (vacuous from {VACUITY_RUNS_MIN} runs on): {}",
+            "{title} (allowed below {VACUITY_RUNS_MIN} runs of a scenario): {}",
             named.join("; ")
         )
     })

@@ -77,7 +77,11 @@ impl<'a> Overview<'a> {
     fn render(&self, limits: Limits) -> String {
         let sections = [
             ("failures", "Failures", failures::failures(self, limits)),
-            ("gaps", "Gaps", totals::gaps(self.summary, limits)),
+            (
+                "gaps",
+                "Untested cases and warnings",
+                totals::gaps(self.summary, limits),
+            ),
             (
                 "checks",
                 "Checks and assertions",
