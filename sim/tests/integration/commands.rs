@@ -248,7 +248,9 @@ fn failure_walkthroughs_run_as_written() {
     const OUT: &str = "/tmp/red";
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().display().to_string();
-    let mut walkthrough = commands(&read("README.md"));
+    // Expands the README's shell glob. The last assertion confirms that it has only this match.
+    let readme = read("README.md").replace("/failures/*/", "/failures/ghost-ac9bf19c/");
+    let mut walkthrough = commands(&readme);
     for command in commands(&read(FAILURE_GUIDE)) {
         // The sweep already shrinks, and a second search would be slow.
         if !walkthrough.contains(&command) && command[0] != "shrink" {
@@ -268,6 +270,8 @@ fn failure_walkthroughs_run_as_written() {
         assert_eq!(output.status.code(), Some(expected), "{command:?}\n{text}");
     }
     assert!(read(folder.path().join("report.html")).contains("reference-model"));
+    let failures = std::fs::read_dir(folder.path().join("failures")).expect("the folder exists");
+    assert_eq!(failures.count(), 1);
 }
 
 #[test]
