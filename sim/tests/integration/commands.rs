@@ -343,23 +343,15 @@ fn published_failures_list_the_bugs_that_cite_them() {
 }
 
 #[test]
-fn engine_readme_names_existing_scenarios_assertions_and_bugs() {
+fn engine_readme_example_is_the_doctest_of_the_host() {
+    let source = read("engine/host/src/lib.rs");
+    let doctest = source.split("//! ```\n").nth(1).expect("a doctest");
+    let visible: Vec<&str> = doctest
+        .lines()
+        .map(|line| line.strip_prefix("//! ").unwrap_or_default())
+        .filter(|line| !line.starts_with("# "))
+        .collect();
     let page = read("engine/README.md");
-    let features = page.split("\n## ").next().unwrap_or_default();
-    let files = files_below(&root().join("engine/src"));
-    let sources: String = files.iter().map(read).collect();
-    let bugs = synod_sweep::injectable_bugs::bugs("synod");
-    let mut counts = [0; 3];
-    for row in features.lines().filter(|line| line.starts_with("| ")) {
-        for (cell, count) in row.split('|').skip(2).zip(&mut counts) {
-            for name in code_spans(cell) {
-                let exists = root().join(format!("scenarios/{name}.toml")).is_file()
-                    || bugs.iter().any(|bug| bug.name == name)
-                    || sources.contains(&format!("{name},"));
-                assert!(exists, "{name} does not exist");
-                *count += 1;
-            }
-        }
-    }
-    assert!(counts.iter().all(|count| *count > 15), "{counts:?}");
+    let example: Vec<&str> = code_blocks(&page, "rust")[0].lines().collect();
+    assert_eq!(example, visible);
 }
