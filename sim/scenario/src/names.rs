@@ -1,6 +1,7 @@
 //! The names of milestones, checks and engines that a scenario may refer to. The crates that define
 //! them depend on this crate, so the caller passes them in.
 
+use synod_adapter::kit::{batching::BATCHING, voters::VOTERS};
 use synod_adapter::settings::SubjectOption;
 use synod_reports::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES};
 
@@ -87,7 +88,13 @@ impl Names {
     ) -> impl Iterator<Item = &'static SubjectOption> {
         let matches = move |known: &&SubjectNames| subject.is_none_or(|name| known.name == name);
         let subjects = self.subjects.iter().filter(matches);
-        subjects.flat_map(|subject| subject.own)
+        // A scenario for any engine may set the options of the adapter kit.
+        let of_kit: &[_] = if subject.is_none() {
+            &[BATCHING, VOTERS]
+        } else {
+            &[]
+        };
+        subjects.flat_map(|subject| subject.own).chain(of_kit)
     }
 
     fn subject(&self, name: Option<&str>) -> Option<&SubjectNames> {

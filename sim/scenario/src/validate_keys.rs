@@ -320,7 +320,12 @@ impl KeyValidator<'_> {
             } else {
                 let names = known.iter().map(|setting| setting.name);
                 let hint = suggest(name, names.clone());
-                let names: Vec<&str> = ["name"].into_iter().chain(names).collect();
+                let mut seen = std::collections::BTreeSet::new();
+                let names: Vec<&str> = ["name"]
+                    .into_iter()
+                    .chain(names)
+                    .filter(|it| seen.insert(*it))
+                    .collect();
                 let help = format!(
                     "{hint}allowed: {}; settings common to all engines belong in [engine]",
                     names.join(", ")
