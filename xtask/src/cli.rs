@@ -8,8 +8,7 @@ use clap::{Args, Parser};
 use crate::cargo::DevBuild;
 use crate::{
     bench_server, browser, check_api, check_install, ci, compare_profiles, coverage,
-    harness_template, mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights,
-    textbook_bugs, tidy,
+    harness_template, pgo, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -44,26 +43,18 @@ enum Task {
     /// Visit every state of small, bounded models of the replicas
     #[command(alias = "worlds")]
     ModelCheck(Forwarded),
-    /// Measure how many mutants of the engine a short sweep or the engine's tests detect
-    Mutants(mutants::Arguments),
     /// List the code of the engine that the default sweep never reaches
     Coverage(coverage::Arguments),
-    /// Suggest scenario weights for the default suite from the results of `synod hunt`
-    #[command(alias = "portfolio")]
-    SuiteWeights(suite_weights::Arguments),
     /// Sweep the adapters of third-party engines, and print their results and speed
     Subjects(subjects::Arguments),
     /// Measure how quickly the default suite finds textbook bugs in a Raft in JavaScript
     TextbookBugs(textbook_bugs::Arguments),
     /// Measure which bugs of released third-party libraries the default suite finds
     RealBugs(real_bugs::Arguments),
-    /// Measure speed with the profile-guided build and compare it with the goals
+    /// Measure speed with the profile-guided build
     Bench(Forwarded),
     /// Measure synod-kv, or check it under kills and upgrades
     BenchServer(Forwarded),
-    /// Time each linearizability search on histories with many concurrent operations
-    #[command(alias = "pending")]
-    BenchSearches(Forwarded),
     /// Build `synod` with profile-guided optimisation (about 20 minutes) and print its folder
     Dist,
 }
@@ -87,8 +78,6 @@ pub fn main() -> ExitCode {
         Task::CompareProfiles => compare_profiles::run(),
         Task::CheckApi(arguments) => check_api::run(root, &arguments),
         Task::CheckInstall => check_install::run(root),
-        Task::Mutants(arguments) => mutants::run(root, &arguments),
-        Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
         Task::TextbookBugs(arguments) => textbook_bugs::run(root, &arguments),
         Task::Coverage(arguments) => coverage::run(root, &arguments),
@@ -100,8 +89,7 @@ pub fn main() -> ExitCode {
         | Task::PublishedBugs(_)
         | Task::Explore(_)
         | Task::ModelCheck(_)
-        | Task::Bench(_)
-        | Task::BenchSearches(_) => forward(),
+        | Task::Bench(_) => forward(),
     })
 }
 
@@ -129,9 +117,6 @@ mod tests {
             "published",
             "guest --speed",
             "worlds --world restart --tell",
-            "pending --only a",
-            "portfolio hunt.jsonl --runs 10",
-            "mutants --most 3 --by tests",
             "explore --help",
         ] {
             let parsed = Task::try_parse_from(["xtask"].into_iter().chain(line.split(' ')));

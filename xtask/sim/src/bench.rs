@@ -1,7 +1,6 @@
-//! `bench`: measures speed and compares each figure with its goal.
+//! `bench`: measures speed, alone or as a ratio to a [`baseline`].
 //!
-//! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. A speed
-//! has a goal only as a ratio to a [`baseline`]. The simulator's figures are measured by
+//! [`workload`] fixes the seeds and sizes. The simulator's figures are measured by
 //! `synod_sweep::bench`, those of the engine alone by [`engine`], and those of the linearizability
 //! checker by [`histories`].
 
@@ -24,7 +23,6 @@ mod engine;
 mod goals;
 pub mod histories;
 mod output;
-pub mod searches;
 mod workload;
 
 /// The arguments of `bench`.
@@ -57,7 +55,7 @@ pub struct Arguments {
     histories: Option<std::path::PathBuf>,
 }
 
-/// Measures and prints the figures. A missed floor is shown in the table and is not an error.
+/// Measures and prints the figures.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.train {
         return measure(arguments, 1, &workload::TRAINING).map(drop);
@@ -184,12 +182,6 @@ fn measure(
             &mut open,
             &mut || (),
         )?);
-        if let Some(seeds) = &size.rates {
-            let kinds = default_suite::fault_kind_shares(seeds, &mut open)?;
-            let (figure, below) = workload::rates(&kinds);
-            figures.push(figure);
-            notes.extend(below);
-        }
     }
     for history in histories::all(arguments.histories.as_deref(), &mut notes) {
         if any(&history.figures()) {

@@ -39,18 +39,8 @@ enum Task {
     /// Visit every state of small, bounded models of the replicas
     #[command(alias = "worlds")]
     ModelCheck(model_check::Arguments),
-    /// Measure speed with the profile-guided build and compare it with the goals
+    /// Measure speed with the profile-guided build
     Bench(bench::Arguments),
-    /// Time each linearizability search on histories with many concurrent operations
-    #[command(alias = "pending")]
-    BenchSearches {
-        /// Use only the histories whose name contains this text
-        #[arg(long, value_name = "TEXT", default_value = "")]
-        only: String,
-        /// Write the histories to this folder instead of checking them
-        #[arg(long, value_name = "DIR")]
-        write: Option<PathBuf>,
-    },
     /// Measure one history (a child process of `bench`)
     #[command(hide = true)]
     Measure {
@@ -71,7 +61,6 @@ fn main() -> ExitCode {
         Task::Explore(arguments) => explore::run(&arguments),
         Task::ModelCheck(arguments) => model_check::run(&arguments),
         Task::Bench(arguments) => bench::run(root, &arguments),
-        Task::BenchSearches { only, write } => bench::searches::run(&only, write.as_deref()),
         Task::Measure { name, folder } => {
             bench::histories::measure_in_this_process(&name, folder.as_deref())
         }

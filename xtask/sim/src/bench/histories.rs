@@ -302,7 +302,6 @@ fn time_recorded(folder: &Path, part: &str) -> Result<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bench::goals;
 
     #[test]
     fn each_history_is_decided_by_the_expected_algorithm() {
@@ -316,20 +315,6 @@ mod tests {
                 ..*spec
             };
             time_generated(&small).unwrap();
-        }
-    }
-
-    #[test]
-    fn goals_name_measured_histories() {
-        for name in [
-            "1 M operations, 5 clients, search",
-            "1 M operations, 5 clients, few values",
-        ] {
-            let memory = Measurement::new(&format!("{name}: memory"), "bytes", &[1.0]);
-            assert!(
-                goals::of(&memory).is_some() && GENERATED.iter().any(|spec| spec.name == name),
-                "{name}"
-            );
         }
     }
 
