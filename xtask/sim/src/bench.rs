@@ -20,7 +20,7 @@ use xtask::{pgo, subjects};
 
 mod baseline;
 mod engine;
-mod goals;
+mod figure_names;
 pub mod histories;
 mod output;
 mod workload;
@@ -148,7 +148,7 @@ fn measure(
     let wanted = |figure: &Measurement| figure.name.contains(&arguments.only);
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
-    if any(&goals::SINGLE_THREAD) {
+    if any(&figure_names::SINGLE_THREAD) {
         figures.extend(
             single_thread::measure_all(times, &workload::single_thread(size)?, &mut |what| {
                 eprintln!("{what}")
@@ -156,13 +156,13 @@ fn measure(
             .map_err(Error::msg)?,
         );
     }
-    if any(&goals::COMMANDS) {
+    if any(&figure_names::COMMANDS) {
         figures.extend(engine::figures(times, size.commands));
     }
-    if any(&[goals::BOOT]) {
+    if any(&[figure_names::BOOT]) {
         figures.push(engine::boot(times, size.log_commands));
     }
-    if any(&goals::SUITE) {
+    if any(&figure_names::SUITE) {
         let selection = scenario_source::select(&Settings::default()).map_err(Error::msg)?;
         eprintln!(
             "{} seeds of the default suite ({} scenarios), with one worker and with two",

@@ -14,7 +14,7 @@ use synod_reports::measurement::Measurement;
 use xtask::cargo;
 use xtask::process::stdout;
 
-use super::goals::{Better, SPEEDS, SPEEDUP};
+use super::figure_names::{Better, SPEEDS, SPEEDUP};
 use super::workload::Size;
 
 /// The commit of release 0.1.0.

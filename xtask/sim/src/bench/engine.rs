@@ -4,7 +4,7 @@ use synod_bench::{Counts, Workload, bytes, typed};
 use synod_reports::measurement::Measurement;
 use synod_sweep::bench::single_thread::timed;
 
-use super::goals::{BOOT, COMMANDS};
+use super::figure_names::{BOOT, COMMANDS};
 
 /// Measures commands per CPU second for each workload. Repeats the sequence `times` times.
 pub fn figures(times: u64, commands: u64) -> Vec<Measurement> {
