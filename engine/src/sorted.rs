@@ -226,7 +226,10 @@ mod tests {
                         sorted.remove_below(key);
                         map = map.split_off(&key);
                     }
-                    _ => *sorted.get_or_default(key) = *map.entry(key).insert_entry(value).get(),
+                    _ => {
+                        *sorted.get_or_default(key) = value;
+                        map.insert(key, value);
+                    }
                 }
                 prop_assert_eq!(sorted.get(key), map.get(&key));
                 prop_assert_eq!(
