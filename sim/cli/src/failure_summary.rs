@@ -29,7 +29,8 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 
-use synod_check::checkers::filter::{EXPECTATION, STATE_MACHINE};
+use synod_check::checkers::fails_without_cluster;
+use synod_check::checkers::filter::EXPECTATION;
 use synod_check::reason::Involved;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
@@ -82,7 +83,7 @@ pub(crate) fn failure_summary(
         return String::new();
     };
     // The message lists the writes that matter, and no event of the cluster adds to that.
-    if record.check.as_deref() == Some(STATE_MACHINE) {
+    if record.check.as_deref().is_some_and(fails_without_cluster) {
         let commands = next_commands(replay_command, &EventFilter::default(), last, true);
         return section("Next", commands);
     }

@@ -40,6 +40,10 @@ pub trait Checker: Clone {
     /// [`SignalMask::CLIENTS`] signals.
     const CLIENT_VISIBLE: bool = false;
 
+    /// Whether a failure owes nothing to the cluster or its faults. Audits then report it unchanged, and
+    /// its summary shows no events.
+    const FAILS_WITHOUT_CLUSTER: bool = false;
+
     /// Creates the checker for a cluster of `replicas` replicas.
     fn new(replicas: u8) -> Self;
 

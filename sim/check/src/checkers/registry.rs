@@ -32,6 +32,12 @@ macro_rules! checkers {
         use crate::trace::notice::Notice;
         $(use self::$field::$checker;)+
 
+        /// Returns [`Checker::FAILS_WITHOUT_CLUSTER`] of the check with this name.
+        #[must_use]
+        pub fn fails_without_cluster(check: &str) -> bool {
+            $((<$checker>::FAILS_WITHOUT_CLUSTER && check == <$checker>::NAME))||+
+        }
+
         /// One instance of every checker.
         #[derive(Clone)]
         struct Checkers {

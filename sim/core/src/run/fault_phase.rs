@@ -2,6 +2,7 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
+use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::LAST_QUORUM_AUDIT;
 use synod_check::panics::catch_panic;
 use synod_check::reason::FailureReason;
@@ -10,7 +11,7 @@ use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult, check_fork, is_of_state_machine};
+use super::state::{Run, StepResult, check_fork};
 use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
 use crate::world::world::World;
@@ -260,7 +261,7 @@ impl<J: TestOracle> Run<J> {
         let failure = |class, reason| RunFailure::new(class, LAST_QUORUM_AUDIT, reason);
         match check_fork(fork.observer_mut(), &answered) {
             None => {}
-            Some(wrong) if is_of_state_machine(&wrong) => return Err(wrong),
+            Some(wrong) if fails_without_cluster(wrong.check) => return Err(wrong),
             Some(wrong) if wrong.class == Verdict::Safety => {
                 let reason = quorum_wrong_result(cause, members, wrong.check.into(), wrong.reason);
                 return Err(failure(Verdict::Safety, reason));

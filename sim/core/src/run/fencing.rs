@@ -4,13 +4,14 @@
 //! injects one [`FencingFault`], and must lose no acknowledged write.
 
 use synod_adapter::time::Span;
+use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::FENCING_AUDIT;
 use synod_check::reason::FailureReason;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult, check_fork, is_of_state_machine};
+use super::state::{Run, StepResult, check_fork};
 use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
 
@@ -68,7 +69,7 @@ impl<J: TestOracle> Run<J> {
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
         let Some(end) = closing else { return result };
-        if is_of_state_machine(&end) {
+        if fails_without_cluster(end.check) {
             return Err(end);
         }
         let (check, pledged) = (end.check, FailureReason::text(pledge.description()));

@@ -11,7 +11,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{
-    CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, STATE_MACHINE, UNEXPLAINED_HALT,
+    CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
@@ -203,12 +203,6 @@ pub(super) fn check_fork<T>(
         Err(failure) if failure.class == Verdict::Safety => None,
         _ => judge.failure().or_else(|| judge.check_end(&[])),
     }
-}
-
-/// Returns whether a failure in a fork is that of a user's state machine. It owes nothing to the fork's
-/// faults, so an audit reports it unchanged.
-pub(super) fn is_of_state_machine(failure: &RunFailure) -> bool {
-    failure.check == STATE_MACHINE
 }
 
 impl<J: TestOracle> Run<J> {

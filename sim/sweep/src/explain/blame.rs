@@ -3,7 +3,8 @@
 
 use serde::Serialize;
 use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME, STATE_MACHINE};
+use synod_check::checkers::fails_without_cluster;
+use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
 use synod_check::checkers::suite::Checks;
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::HARNESS;
@@ -81,7 +82,7 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
             "a second run gave a different result",
         );
     }
-    if check == STATE_MACHINE {
+    if fails_without_cluster(check) {
         return one(
             FailureSource::Subject,
             "the state machine fails with the writes in the message, without any engine",
