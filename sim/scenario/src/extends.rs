@@ -175,14 +175,9 @@ pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// Returns the span and the value of the `extends` key.
 fn find_extends(text: &str) -> Option<(std::ops::Range<usize>, String)> {
-    // Most files extend nothing, and need not be parsed twice. A quoted key may contain escapes.
-    if ![KEY, r"\u", r"\U", r"\x"]
-        .iter()
-        .any(|part| text.contains(part))
-    {
-        return None;
-    }
-    let (document, _) = DeTable::parse_recoverable(text);
+    // The key precedes the first table. If the cut falls inside a value, the head does not parse.
+    let head = text.split("\n[").next().unwrap_or(text);
+    let document = DeTable::parse(head).unwrap_or_else(|_| DeTable::parse_recoverable(text).0);
     let value = document.get_ref().get(KEY)?;
     let name = value.get_ref().as_str()?.to_owned();
     Some((value.span(), name))

@@ -3,6 +3,8 @@
 //! Before deserialization, [`lift`] moves `when` and `files` from a fault's table to the enclosing
 //! entry, and removes the faults that have no form. [`attach`] adds those to the result.
 
+use std::sync::LazyLock;
+
 use serde::Deserialize;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -43,7 +45,12 @@ pub(crate) fn lifted_keys(verb: &str) -> &'static [&'static str] {
 
 /// Returns the kinds that have no released form.
 pub(crate) fn added_kinds() -> impl Iterator<Item = &'static FaultKind> {
-    kinds::all().filter(|kind| !RELEASED_KINDS.contains(&kind.key.name))
+    static ADDED: LazyLock<Vec<&FaultKind>> = LazyLock::new(|| {
+        kinds::all()
+            .filter(|kind| !RELEASED_KINDS.contains(&kind.key.name))
+            .collect()
+    });
+    ADDED.iter().copied()
 }
 
 /// The faults without a released form: those of `[cluster]`, then those of each step, of each

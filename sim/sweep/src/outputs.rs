@@ -4,6 +4,7 @@
 //! by the file that they lead to, so links and different spellings of a path count as the same.
 //! The checks leave nothing behind.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
@@ -19,8 +20,9 @@ const LINKS_MAX: usize = 40;
 /// Each check takes the name of the option that the path came from, and returns a usage message
 /// if it refuses the path.
 pub struct OutputGuard {
-    inputs: Vec<PathBuf>,
-    outputs: Vec<(&'static str, PathBuf)>,
+    /// The inputs that exist, as given and resolved.
+    inputs: Vec<(PathBuf, Location)>,
+    outputs: Vec<(&'static str, Location)>,
     /// The resolved folders that the command creates before it writes any file.
     folders: Vec<PathBuf>,
 }
@@ -29,7 +31,11 @@ impl OutputGuard {
     /// Returns a guard for a command that reads these files.
     pub fn new(inputs: impl IntoIterator<Item = PathBuf>) -> Self {
         Self {
-            inputs: inputs.into_iter().collect(),
+            inputs: BTreeSet::from_iter(inputs)
+                .into_iter()
+                .filter(|it| it.exists())
+                .map(|it| (it.clone(), Location::of(&it)))
+                .collect(),
             outputs: Vec::new(),
             folders: Vec::new(),
         }
@@ -74,22 +80,20 @@ impl OutputGuard {
 
     /// Records `path` as an output, unless it collides with an input or an earlier output.
     fn claim(&mut self, option: &'static str, path: &Path) -> Result<(), OutputError> {
-        let target = resolve(path);
+        let target = Location::of(path);
         // Devices and pipes, such as /dev/null, hold nothing that could be overwritten.
         if fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir()) {
             return Ok(());
         }
-        let written = [target.clone(), resolve(&staging_path(path))];
-        let is_written = |input: &&PathBuf| {
-            let covers = |output: &PathBuf| overlap(output, input);
-            input.exists() && written.iter().any(covers)
-        };
-        if let Some(input) = self.inputs.iter().find(is_written) {
+        let staged = Location::of(&staging_path(path));
+        let is_written =
+            |(_, input): &&(PathBuf, Location)| target.covers(input) || staged.covers(input);
+        if let Some((input, _)) = self.inputs.iter().find(is_written) {
             let (path, input) = (path.to_owned(), input.clone());
             return Err(OutputError::OverwritesInput(option, path, input));
         }
-        let collides = |(other, output): &&(&str, PathBuf)| {
-            *other != option && (overlap(output, path) || overlap(&target, output))
+        let collides = |(other, output): &&(&str, Location)| {
+            *other != option && (output.covers(&target) || target.covers(output))
         };
         if let Some((other, _)) = self.outputs.iter().find(collides) {
             return Err(OutputError::Shared(option, other, path.to_owned()));
@@ -125,21 +129,36 @@ fn check_folder(option: &'static str, path: &Path) -> Result<(), OutputError> {
     probe_new_folder(path).map_err(|error| OutputError::Folder(option, path.into(), error))
 }
 
-/// Whether `other` is the resolved path `output`, a hard link to it, or inside it.
-fn overlap(output: &Path, other: &Path) -> bool {
-    resolve(other).starts_with(output) || is_same_file(output, other)
+/// A resolved path, and the identity of its file if that exists.
+struct Location {
+    path: PathBuf,
+    file: Option<(u64, u64)>,
+}
+
+impl Location {
+    fn of(path: &Path) -> Self {
+        let path = fs::canonicalize(path).unwrap_or_else(|_| resolve(path));
+        Self {
+            file: file_id(&path),
+            path,
+        }
+    }
+
+    /// Whether `other` is this path, a hard link to it, or inside it.
+    fn covers(&self, other: &Self) -> bool {
+        other.path.starts_with(&self.path) || self.file.is_some() && self.file == other.file
+    }
 }
 
 #[cfg(unix)]
-fn is_same_file(one: &Path, other: &Path) -> bool {
+fn file_id(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt;
-    let id = |path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
-    id(one).is_some_and(|one| id(other) == Some(one))
+    fs::metadata(path).ok().map(|it| (it.dev(), it.ino()))
 }
 
 #[cfg(not(unix))]
-fn is_same_file(_: &Path, _: &Path) -> bool {
-    false
+fn file_id(_: &Path) -> Option<(u64, u64)> {
+    None
 }
 
 /// Returns the absolute path without links or `..`. Unlike [`fs::canonicalize`], this also works

@@ -78,6 +78,16 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
 /// Returns the warnings of one scenario, including those that depend on its system under test.
 #[must_use]
 pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
+    warnings_with(settings, loaded, |subject| {
+        why_inapplicable(subject, None, &loaded.scenario)
+    })
+}
+
+fn warnings_with(
+    settings: &Settings,
+    loaded: &Loaded,
+    why_inapplicable: impl Fn(&dyn Subject) -> Option<String>,
+) -> Vec<Warning> {
     let (scenario, mut warnings) = (&loaded.scenario, loaded.warnings.clone());
     let Some(subject) = subject_of(settings, scenario) else {
         return warnings;
@@ -90,7 +100,7 @@ pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
     if author.is_some_and(|name| name != subject.name()) {
         return warnings;
     }
-    match why_inapplicable(subject, None, scenario) {
+    match why_inapplicable(subject) {
         Some(reason) => warnings.push(inapplicable_warning(loaded, reason)),
         None => warnings.extend(loaded.warnings_for(subject)),
     }

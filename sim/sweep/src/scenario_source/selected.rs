@@ -197,10 +197,13 @@ impl SelectedScenarios {
             .by_argument
             .iter()
             .filter(|found| found.iter().any(applies));
-        let all = named
+        let named = named
             .flatten()
-            .chain(self.suite.iter().flat_map(DefaultSuite::loaded));
-        let warnings = all.flat_map(|loaded| warnings_of(&self.settings, loaded));
+            .flat_map(|it| warnings_of(&self.settings, it));
+        // The suite has only scenarios that apply.
+        let suite = self.suite.iter().flat_map(DefaultSuite::loaded);
+        let warnings =
+            named.chain(suite.flat_map(|it| super::warnings_with(&self.settings, it, |_| None)));
         let mut seen = BTreeSet::new();
         let lines = warnings.map(|warning| warning.to_string());
         lines.filter(|line| seen.insert(line.clone())).collect()
