@@ -83,14 +83,14 @@ const GROUPS: [Group; 8] = [
         messages: "",
         events: "fault,is killed,loses power,halts,is paused,is resumed,kill,power-loss,pause,\
             crash-in-step,crash-at-trigger,crash-in-recovery,stale-clock-reading,slow-cpu,\
-            corruption,disconnect,clock-jump,clock-drift,diverge,override,burst,preload,quiesce,excused,\
+            corruption,disconnect,clock-jump,clock-drift,diverge,override,burst|preload,excused,\
             fault-budget",
     },
     Group {
         title: "Disk faults",
         hue: 2,
         messages: "",
-        events: "disk error,sync-failure,write-failure,read-failure,disk-full,small-disk,tight-disk,slow-disk,disk-stall,\
+        events: "disk error,sync-failure,write-failure,read-failure,disk-full,small-disk|tight-disk,slow-disk,disk-stall,\
             torn-write,lost-sectors,lost-directory-entries,lost-words,late-writes,bit-rot,\
             sector-error,misdirected-write,disk-loss",
     },

@@ -122,7 +122,7 @@ impl Subject for Forwarding {
         &[
             MERGE,
             APPLICATION,
-            prepared::CAS,
+            prepared::WRITES,
             policies::PRIORITIES,
             policies::VETO,
             policies::PEER_WINDOW,

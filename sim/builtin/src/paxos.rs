@@ -111,11 +111,12 @@ impl Subject for Synod {
         make(setup, node, deployment, HostKind::Bare)
     }
 
+    /// Options are drawn in alphabetical order. A new one must sort last, or released seeds get other plans.
     fn settings(&self) -> &'static [SubjectOption] {
         &[
             STATE,
             APPLICATION,
-            prepared::CAS,
+            prepared::WRITES,
             policies::PRIORITIES,
             policies::VETO,
             policies::PEER_WINDOW,
@@ -344,7 +345,7 @@ fn new_process<P: FactSource>(
         versions::release_of(deployment.version),
         is_persistent.then_some(config.node.0),
     );
-    machine.prepares = setup.option(prepared::CAS.name) == Some("prepared");
+    machine.prepares = setup.option(prepared::WRITES.name) == Some("prepared");
     let is_server = host == HostKind::Server;
     let is_active = setup.option(APPLICATION.name) == Some("active");
     let application = is_active.then(|| Box::new(Application::new(&mut options, is_server)));

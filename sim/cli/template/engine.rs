@@ -50,10 +50,8 @@ impl Subject for Engine {
     }
 
     /// If your engine elects a leader, remove this method and implement `leads`.
-    fn capabilities(&self) -> Capabilities {
-        let mut capabilities = Capabilities::default();
-        capabilities.has_leader = false;
-        capabilities
+    fn has_leader(&self) -> bool {
+        false
     }
 }
 

@@ -19,7 +19,7 @@ use super::machine::SimMachine;
 use super::versions::UPGRADED_MACHINE;
 
 pub(crate) const APPLICATION: SubjectOption = SubjectOption {
-    name: "application",
+    name: "with-application",
     values: &["passive", "active"],
     doc: "With `active`, each replica's application changes its policy, gives commands their own slots, \
           hands over and sends keepalives at random. It compares the notifications with the status.",

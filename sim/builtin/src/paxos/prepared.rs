@@ -8,8 +8,8 @@ use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::state_machine::StateMachine;
 use synod_port::files::Bytes;
 
-pub(crate) const CAS: SubjectOption = SubjectOption {
-    name: "cas",
+pub(crate) const WRITES: SubjectOption = SubjectOption {
+    name: "writes",
     values: &["logged", "prepared"],
     doc: "With `prepared`, the leader replaces a compare-and-set that succeeds by a put.",
 };

@@ -181,7 +181,11 @@ fn assert_round_trip(plan: &Plan) {
 }
 
 fn assert_plans_of_seed(seed: u64) {
-    for scenario in library() {
+    for mut scenario in library() {
+        // A sweep drops the options of the adapter kit for the built-in engine.
+        scenario
+            .own
+            .retain(|name, _| !["batching", "voters"].contains(&name.as_str()));
         let plan = draw(&scenario, seed);
         assert_valid(&plan);
         assert_round_trip(&plan);

@@ -4,7 +4,7 @@ use super::*;
 
 fn record(steps: &str) -> RunRecord {
     let plan = plan_from(&format!(
-        "workload = {{ operations = 1, keys = 30, value-size = '1KiB', mix = {{ get = 1 }} }}\nheal.at = '3s'\n{steps}"
+        "workload = {{ operations = 1, keys = 30, value-size = '1KiB', mix = {{ get = 1 }} }}\nheal.at = '6s'\nengine.snapshot = 0\n{steps}"
     ));
     run_with_checker(&spec(plan), &Synod, ()).record
 }
@@ -20,14 +20,14 @@ fn a_preload_writes_each_key_once() {
 
 #[test]
 fn the_room_of_a_tight_disk_follows_the_space_in_use() {
-    let is_written = |before: &str, room: &str| {
+    let fits = |before: &str, room: &str| {
         let record = record(&format!(
-            "{before}[[step]]\nat = '1s'\ntight-disk = {{ replicas = 'all', room = '{room}' }}\n[[step]]\npreload = {{}}"
+            "{before}[[step]]\nat = '3s'\ntight-disk = {{ replicas = 'all', room = '{room}' }}\n[[step]]\npreload = {{}}"
         ));
-        record.service.unwrap().longest_silence < 1_000_000
+        !record.faults.contains_key("disk-full")
     };
-    let large = "[[step]]\nafter = '200ms'\npreload = {}\n".repeat(4);
-    assert!(is_written(&large, "100%"));
-    assert!(!is_written(&large, "0%"));
-    assert!(!is_written("", "100%"));
+    let large = "[[step]]\nafter = '500ms'\npreload = {}\n".repeat(4);
+    assert!(fits(&large, "100%"));
+    assert!(!fits(&large, "0%"));
+    assert!(!fits("", "100%"));
 }

@@ -3,6 +3,8 @@
 //! A replica or a link is healthy only if no fault has ever touched it, and only a leader from before the
 //! first fault counts. No election, catch-up or retransmission can then explain the delay.
 
+use std::ops::Range;
+
 use synod_adapter::ids::{Node, REPLICAS_MAX};
 use synod_adapter::kit::{batching::BATCHING, voters::VOTERS};
 use synod_adapter::membership::OperatorCommand;
@@ -33,6 +35,9 @@ pub(crate) struct StallTracker {
     /// Its own bit stands for its machine and for its links to clients.
     impaired: [u16; REPLICAS_MAX as usize],
     last_write: Option<Instant>,
+    /// The latest long period without an acknowledged write. The write that has waited longest need not
+    /// be the one that ends it.
+    silence: Option<Range<Instant>>,
     /// The stalls of an engine that declares no bound.
     pub warnings: u64,
     pub violation: Option<FailureReason>,
@@ -56,6 +61,7 @@ impl StallTracker {
             first_fault: None,
             impaired: Default::default(),
             last_write: None,
+            silence: None,
             warnings: 0,
             violation: None,
         }
@@ -96,14 +102,22 @@ impl StallTracker {
 /// Records that `node` acknowledges a write. `sent` is the time of its request, if that was sent only once.
 pub(in crate::world) fn on_write(world: &mut Outbox<'_, '_>, node: Node, sent: Option<Instant>) {
     let (now, stalls) = (world.ctx.now, &mut world.trackers.stalls);
-    let start = stalls
+    if let Some(last) = stalls
         .last_write
         .replace(now)
+        .filter(|last| now - *last > stalls.limit)
+    {
+        stalls.silence = Some(last..now);
+    }
+    let waited = stalls
+        .silence
+        .as_ref()
         .zip(sent)
-        .map(|(last, sent)| last.max(sent));
-    let Some(start) = start.filter(|start| now - *start > stalls.limit) else {
+        .map(|(it, sent)| (sent.clamp(it.start, it.end), it.end));
+    let Some((start, end)) = waited.filter(|(start, end)| *end - *start > stalls.limit) else {
         return;
     };
+    stalls.silence = None;
     let Some(healthy) = healthy_quorum(world, node, start) else {
         return;
     };
@@ -116,7 +130,7 @@ pub(in crate::world) fn on_write(world: &mut Outbox<'_, '_>, node: Node, sent: O
         .is_some()
     {
         let [stall, limit] =
-            [now - start, stalls.limit].map(|it| Span::from_millis(it.0 / 1_000_000).to_string());
+            [end - start, stalls.limit].map(|it| Span::from_millis(it.0 / 1_000_000).to_string());
         stalls.violation = Some(leader_stalled(node, stall, format_nodes(&healthy), limit));
     } else {
         stalls.warnings += 1;
