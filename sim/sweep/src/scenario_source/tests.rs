@@ -286,6 +286,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/state-outgrows-the-disk",
         "storage/tight-disks",
         "storage/undersized-disks",
+        "swarm/abandoned-change",
     ];
     assert_eq!(missing, skipped);
     let refused =
