@@ -27,7 +27,8 @@ const EXPLANATIONS: [(&str, &str); 3] = [
     ),
     (
         LEADER_STALL,
-        "a leader with a healthy quorum acknowledged no write for an election timeout; declare \
+        "a leader with a healthy quorum acknowledged no write for an election timeout (see \
+         `warning:leader-stall` in results.jsonl); declare \
          `max_stall_heartbeats` to make that a failure",
     ),
 ];

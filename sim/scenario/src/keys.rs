@@ -68,7 +68,8 @@ pub static FILE: Table = Table::new(
         "extends": ValueKind::Text;
 
         /// The scenario's share of the seeds in the default suite, relative to the other scenarios.
-        /// With 0 the scenario runs only when it is named.
+        /// With 0 the scenario runs only when it is named. In the suites `short/` and `servers/`, 0 counts as 1,
+        /// or as 100 if the scenario is adaptive.
         ///
         /// Default: `1`
         "weight": ValueKind::Whole, bounded(0, 1_000, "weights are relative: write 0 to 1,000");

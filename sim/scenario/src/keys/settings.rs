@@ -364,7 +364,8 @@ pub static WORKLOAD: Table = Table::new(
         "value-size": SIZE;
 
         /// The share of the values of `put` and `cas` whose length is drawn near a boundary: a multiple
-        /// of 64 bytes, a sector, `disk.block`, `engine.message` or 4KiB. Half of the lengths are
+        /// of 64 bytes, a sector, `disk.block`, `engine.message`, 4KiB or one of the engine's `byte_thresholds`.
+        /// Half of the lengths are
         /// exact or one off. The others are up to 127 bytes shorter, so that the value and the
         /// engine's framing together meet the boundary. The cap of `value-size` applies.
         ///

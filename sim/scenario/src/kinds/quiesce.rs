@@ -5,8 +5,8 @@ use super::*;
 kinds! {
     /// Ends the workload, and keeps the clients idle for `heal.progress-within` after the heal. Instantaneous.
     ///
-    /// A new write often rescues a replica that is stuck. Without one, each healed replica must still apply
-    /// what the leader had applied after a quarter of that time,
+    /// A new write often rescues a replica that is stuck. The leader's applied index is sampled after a quarter of
+    /// the idle time. Each healed replica must reach it by the end,
     /// or the `progress` check fails. That needs an engine that reports its
     /// applied entries. Open requests continue.
     ///

@@ -39,7 +39,7 @@ static TIGHT: Table = Table::new(
     concat_keys![
         REPLICAS,
         keys! {
-            /// The free space, as a share of the space that is in use when the fault starts.
+            /// The free space, as a share of the space that is in use when the fault starts. At most 100%.
             "room": RATE, required();
         },
         REPLICA_TRIGGER

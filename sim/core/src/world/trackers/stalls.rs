@@ -20,7 +20,7 @@ use crate::world::quorum_audit::format_nodes;
 synod_check::reasons! {
     leader_stalled(leader: Replica, stall: Context, healthy: Detail, limit: Context) =
         "the leader {leader} acknowledged no write for {stall}, although no fault has touched the quorum \
-         {healthy}; the engine's bound allows {limit}";
+         {healthy}; `max_stall_heartbeats` and the latencies allow {limit}";
 }
 
 /// The sequential messages, each with a write and an fsync, that a write may wait for. They cover
