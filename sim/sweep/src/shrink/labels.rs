@@ -94,14 +94,14 @@ impl ShrinkSearch<'_> {
     /// small changes to the engine or to other amounts.
     fn center_amounts(&mut self) {
         let mut place = 0;
-        loop {
-            let brief = self.case.scribe.minimal_file(&self.best);
+        let mut brief = self.case.scribe.minimal_file(&self.best);
+        while !self.case.should_stop() {
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(place) else {
                 return;
             };
             place += 1;
-            if amount.kind == AmountUnit::Count || self.case.should_stop() {
+            if amount.kind == AmountUnit::Count {
                 continue;
             }
             let Some((ends, _)) = self.ends(&brief, amount) else {
@@ -116,6 +116,7 @@ impl ShrinkSearch<'_> {
             {
                 (self.best, self.record) = (plan, record);
                 (self.told)(&self.best, &self.case);
+                brief = self.case.scribe.minimal_file(&self.best);
             }
         }
     }
@@ -146,6 +147,9 @@ impl ShrinkSearch<'_> {
     /// Returns the lowest and highest tested values that fail, and the next values that do not.
     /// Returns `None` if the budget runs out.
     fn ends(&mut self, brief: &ReproFile, amount: &Amount) -> Option<([i64; 2], Vec<String>)> {
+        if self.case.should_stop() {
+            return None;
+        }
         let mut ends = [amount.value; 2];
         let mut beyond = Vec::new();
         for (end, values) in ends

@@ -209,6 +209,9 @@ impl ShrinkSearch<'_> {
             self.log_pass("replace all faults");
             self.merge_faults();
             self.log_pass("merge faults");
+            if self.case.should_stop() {
+                break false;
+            }
             self.try_other_seeds();
             self.log_pass("other seeds");
             self.descend(|plan, _| faults::simpler_faults(plan));
@@ -292,7 +295,7 @@ impl ShrinkSearch<'_> {
         make: impl Fn(&Plan, &TrialRunner<'_>) -> Vec<C>,
     ) {
         let mut from = 0;
-        loop {
+        while !self.case.should_stop() {
             let mut all: Vec<Candidate> = make(&self.best, &self.case)
                 .into_iter()
                 .map(Into::into)
@@ -376,8 +379,9 @@ impl ShrinkSearch<'_> {
     /// Rounds each amount in turn.
     fn amounts(&mut self) {
         let mut next = 0;
-        loop {
-            let brief = self.case.scribe.minimal_file(&self.best);
+        // Deriving the file parses it once per setting, so that is repeated only after a change.
+        let mut brief = self.case.scribe.minimal_file(&self.best);
+        while !self.case.should_stop() {
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(next) else {
                 return;
@@ -389,9 +393,8 @@ impl ShrinkSearch<'_> {
             // After a hit, try to round the same amount further.
             if self.take(&candidates).is_none() {
                 next += 1;
-            }
-            if self.case.should_stop() {
-                return;
+            } else {
+                brief = self.case.scribe.minimal_file(&self.best);
             }
         }
     }
