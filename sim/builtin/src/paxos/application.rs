@@ -1,4 +1,4 @@
-//! An application that uses the engine's optional calls at random, and checks what the engine tells it.
+//! An application that uses the engine's optional calls at random, and checks its notifications.
 //!
 //! It acts only when a request arrives, so an idle cluster stays idle.
 

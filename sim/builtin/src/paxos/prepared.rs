@@ -1,6 +1,6 @@
 //! Compare-and-sets that the leader evaluates before they enter the log, as `synod-kv` does with scripts.
 //!
-//! A batch that met another state than the one from which it was prepared would give a wrong result.
+//! A batch that is applied to a different state than it was prepared from gives a wrong result.
 
 use synod_adapter::settings::SubjectOption;
 use synod_engine::ids::CommandPosition;

@@ -40,7 +40,7 @@ pub trait Checker: Clone {
     /// [`SignalMask::CLIENTS`] signals.
     const CLIENT_VISIBLE: bool = false;
 
-    /// Whether a failure owes nothing to the cluster or its faults. Audits then report it unchanged, and
+    /// Whether a failure is independent of the cluster and its faults. Audits then report it unchanged, and
     /// its summary shows no events.
     const FAILS_WITHOUT_CLUSTER: bool = false;
 

@@ -18,7 +18,7 @@ kinds! {
         start: start,
     }
 
-    /// Reduces the free space of disks to a share of the space in use, whatever the size of the state.
+    /// Reduces the free space of disks to a share of the space in use.
     ///
     /// All selected disks get the capacity that leaves this room on the fullest of them.
     ///

@@ -49,7 +49,7 @@ impl Clients {
         }
     }
 
-    /// Makes the next operations write each key once, and starts that many.
+    /// Starts a burst that writes each key once.
     pub fn preload(&mut self, ctx: &mut Context<'_>, network: &mut Network, fault: FaultNumber) {
         if !self.working {
             return;
