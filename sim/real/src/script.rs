@@ -11,6 +11,7 @@ use synod_core::world::script_messages::{describe, describe_outcome, describe_pe
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::kinds::Trait;
+use synod_scenario::plan::script::{Script, WrittenStep};
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Step, Verb, When};
 
 use crate::clients::Clients;
@@ -33,7 +34,24 @@ impl Run<'_> {
     /// later expectations are left out too.
     pub fn run_script(&mut self) -> Result<Option<String>> {
         let mut is_faithful = true;
-        for Step { when, verb, line } in &self.faults.plan.script {
+        let script = Script::of(&self.faults.plan.script);
+        // A real cluster has raised its version at the start, which is the only other setup.
+        if script
+            .setup
+            .iter()
+            .any(|it| it.definition().has(Trait::Membership))
+        {
+            self.faults
+                .leave_out("`cluster.learners`: only the simulator has it".to_owned());
+            is_faithful = false;
+        }
+        for WrittenStep {
+            first: Step { when, line, .. },
+            verb,
+            route,
+            ..
+        } in script.steps
+        {
             let start = match *when {
                 When::Next => Duration::ZERO,
                 When::After(span) => self.now() + duration(span),
@@ -43,10 +61,6 @@ impl Run<'_> {
             let has_expectation = matches!(verb, Verb::Expect { .. })
                 || matches!(verb, Verb::Invoke { expect, .. } if !expect.is_empty());
             let (what, obstacle, unmet) = match verb {
-                // A real cluster has raised its version at the start.
-                Verb::Inject { fault, .. } if fault.definition().has(Trait::RaisesVersion) => {
-                    continue;
-                }
                 Verb::Inject { fault, hold, .. } => (
                     fault.kind(),
                     self.faults.inject(fault, hold.map(duration))?,
@@ -61,6 +75,11 @@ impl Run<'_> {
                     "invoke",
                     Some("the server has no workload of a user's own"),
                     None,
+                ),
+                _ if route.is_some() => (
+                    "invoke.replica",
+                    Some("only the simulator has it"),
+                    self.step(verb)?,
                 ),
                 Verb::Expect { .. } if !is_faithful => ("expect", None, None),
                 verb => ("expect", None, self.step(verb)?),

@@ -212,12 +212,6 @@ impl fmt::Debug for FaultKind {
     }
 }
 
-/// Returns whether `name` is a kind that only carries further keys of a table.
-#[must_use]
-pub fn only_carries_keys(name: &str) -> bool {
-    all().any(|kind| kind.key.name == name && !kind.is_action())
-}
-
 /// Returns the registered kinds.
 pub(crate) fn all() -> impl Iterator<Item = &'static FaultKind> {
     REGISTRY.iter().copied().flatten()

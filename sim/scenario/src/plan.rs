@@ -19,6 +19,8 @@ pub(crate) mod rng;
 pub mod run_length;
 #[doc(hidden)]
 pub mod samples;
+#[doc(hidden)]
+pub mod script;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;

@@ -14,7 +14,6 @@ use serde_json::Value;
 use synod_reports::FaultEntry;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
-use synod_scenario::kinds::only_carries_keys;
 
 use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
 use crate::pool::HarnessError;
@@ -271,11 +270,7 @@ fn compare_without_each_fault(
     baseline: &[ResultLine],
     report: &mut Evaluation,
 ) -> Result<(), HarnessError> {
-    // Keys such as the `replica` of an `invoke` travel as faults, but need not change a run.
-    let kinds = report
-        .faults
-        .iter_mut()
-        .filter(|(key, _)| !only_carries_keys(key));
+    let kinds = report.faults.iter_mut();
     for (kind, effect) in kinds.filter(|(key, _)| !FaultEntry::is_key(key)) {
         let with: Vec<(&Target, &ResultLine)> = targets
             .iter()

@@ -21,8 +21,8 @@ use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
 use synod_scenario::kinds;
-use synod_scenario::kinds::Trait;
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
+use synod_scenario::plan::script::Script;
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
 use crate::settings::{CheckScope, Target};
@@ -108,6 +108,12 @@ pub trait PlanSource {
     /// The steps and nemesis faults whose effects are counted separately when `subject` runs
     /// `target`. By default effects are counted per kind of fault only.
     fn entry_draws(&mut self, _target: &Target, _subject: &str) -> Vec<EntryDraw> {
+        Vec::new()
+    }
+
+    /// Returns the weights of the default suite by scenario name, if the source has loaded it.
+    #[doc(hidden)]
+    fn suite_weights(&self) -> Vec<u32> {
         Vec::new()
     }
 
@@ -203,7 +209,8 @@ fn nemesis_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 }
 
 fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
-    plan.script.iter().filter_map(|step| match &step.verb {
+    let steps = Script::of(&plan.script).steps;
+    steps.into_iter().filter_map(|step| match step.verb {
         Verb::Inject { fault, .. } => Some(fault),
         _ => None,
     })
@@ -247,8 +254,7 @@ fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item
         .filter(|it| it.number <= conditions::NUMBER_BASE);
     own.map(|it| &it.fault)
         .chain(scripted_faults(plan).filter(move |_| script_is_timed))
-        // The raise at the start of a run counts as `raise-version`, and may be needless.
-        .filter(move |fault| can_affect(fault) && !fault.definition().has(Trait::RaisesVersion))
+        .filter(move |fault| can_affect(fault))
         .map(Fault::kind)
 }
 

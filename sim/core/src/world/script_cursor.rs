@@ -14,7 +14,8 @@ use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Step, Verb, When};
+use synod_scenario::plan::script::Script;
+use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
@@ -192,11 +193,7 @@ impl ScriptCursor {
 
     /// Fails the run because of the step at `index`. The `explanation` is not part of the fingerprint.
     pub fn fail(&mut self, plan: &Plan, index: usize, message: &str, explanation: String) {
-        let is_written = |step: &&Step| match &step.verb {
-            Verb::Inject { fault, .. } => fault.definition().is_action(),
-            _ => true,
-        };
-        let position = plan.script[..=index].iter().filter(is_written).count();
+        let position = Script::of(&plan.script[..=index]).steps.len();
         let message = match plan.script[index].line {
             0 => format!("step {position}: {message}"),
             line => format!("line {line}: {message}"),

@@ -19,10 +19,11 @@ use crate::choices::overrides::{
 };
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::form::Repro;
-use crate::plan::reproducer_steps::{format_fault, keys_written_in, write_script};
+use crate::plan::reproducer_steps::{format_entries, format_fault, write_script};
 use crate::plan::reproducer_values::{
     distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
 };
+use crate::plan::script::Script;
 use crate::plan::{Plan, TimedFault};
 use crate::reads;
 use crate::units::{Drift, Offset, Rate, Size};
@@ -227,12 +228,8 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let (low, high) = knobs.election_timeout;
     writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
     write_optional(out, "voters", plan.cluster.voters.as_deref().map(nodes))?;
-    for entries in plan
-        .script
-        .iter()
-        .map_while(|step| keys_written_in("cluster", step))
-    {
-        writeln!(out, "{}", entries.join("\n"))?;
+    for keys in Script::of(&plan.script).setup {
+        writeln!(out, "{}", format_entries(&keys.spec()).join("\n"))?;
     }
     write_optional(out, "version", plan.cluster.version)?;
     writeln!(

@@ -13,28 +13,13 @@ use crate::fault_spec::{FaultSpec, Value};
 use crate::key_types::ValueKind;
 use crate::message_kinds::ANY;
 use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, word};
+use crate::plan::script::Script;
 use crate::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
 
-/// Returns the keys that `step` adds to `table`, if it has a kind that is written there.
-pub(super) fn keys_written_in(table: &str, step: &Step) -> Option<Vec<String>> {
-    match &step.verb {
-        Verb::Inject { fault, .. } if fault.definition().written_in == table => {
-            Some(format_entries(&fault.spec()))
-        }
-        _ => None,
-    }
-}
-
 pub(super) fn write_script(out: &mut String, script: &[Step]) -> std::fmt::Result {
-    let is_in_cluster = |step: &&Step| keys_written_in("cluster", step).is_some();
-    let mut steps = script.iter().skip_while(is_in_cluster).peekable();
-    while let Some(step) = steps.next() {
-        let is_invoke = |next: &&Step| matches!(next.verb, Verb::Invoke { .. });
-        let more = keys_written_in("invoke", step);
-        match more.and_then(|more| Some((steps.next_if(is_invoke)?, more))) {
-            Some((invoke, more)) => write_step(out, step, &invoke.verb, &more)?,
-            None => write_step(out, step, &step.verb, &[])?,
-        }
+    for step in Script::of(script).steps {
+        let more = step.route.map(|it| format_entries(&it.spec()));
+        write_step(out, step.first, step.verb, &more.unwrap_or_default())?;
     }
     Ok(())
 }
@@ -145,7 +130,7 @@ pub(super) fn format_fault(fault: &Fault) -> String {
 }
 
 /// Formats each key of a fault with its value.
-fn format_entries(spec: &FaultSpec) -> Vec<String> {
+pub(super) fn format_entries(spec: &FaultSpec) -> Vec<String> {
     let entry = |(name, value): &(&str, Value)| {
         let key = spec.kind.keys().iter().find(|key| key.name == *name);
         let text = format_value(key.unwrap_or(&spec.kind.key).kind, value);
