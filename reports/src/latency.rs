@@ -47,6 +47,19 @@ impl LatencyHistogram {
         self.0.value_at_percentile(percent.into())
     }
 
+    /// Returns the latencies at 0 % to 100 %, in one pass over the histogram.
+    pub(crate) fn at_each_percent(&self) -> Vec<u64> {
+        let (mut latencies, mut seen) = (Vec::new(), 0);
+        for bucket in self.0.iter_recorded() {
+            seen += bucket.count_at_value();
+            while latencies.len() as u64 * self.0.len() <= seen * 100 {
+                latencies.push(bucket.value_iterated_to());
+            }
+        }
+        latencies.resize(101, 0);
+        latencies
+    }
+
     /// Returns the percentiles of the recorded latencies.
     #[must_use]
     pub fn percentiles(&self) -> LatencyPercentiles {
@@ -79,6 +92,8 @@ mod tests {
             max: 1000,
         };
         assert_eq!(one.percentiles(), expected);
+        let each = one.at_each_percent();
+        assert_eq!([each[0], each[1], each[50], each[100]], [1, 10, 500, 1000]);
         one.add(&[60_000_000]);
         assert!((60_000_000..=60_060_000).contains(&one.percentiles().max));
     }

@@ -58,8 +58,14 @@ fn distribution(
     let shortest = histograms.iter().map(|(_, it)| it.at_percent(1)).min();
     let longest = histograms.iter().map(|(_, it)| it.at_percent(100)).max();
     let line = |(name, histogram): &(&'static str, &LatencyHistogram)| -> Line {
-        let point = |percent: u8| (log_time(histogram.at_percent(percent)), percent.into());
-        (name, (0..=100).map(point).collect())
+        let point = |(percent, latency): (u8, u64)| (log_time(latency), percent.into());
+        (
+            name,
+            (0..=100)
+                .zip(histogram.at_each_percent())
+                .map(point)
+                .collect(),
+        )
     };
     let axes = [
         Axis::of_times(shortest.unwrap_or(0), longest.unwrap_or(0)),

@@ -185,7 +185,10 @@ pub enum Command {
     Man,
     /// Run the jobs of a parent process (internal)
     #[command(hide = true)]
-    Worker,
+    Worker {
+        /// The weights of the default suite
+        weights: Vec<u32>,
+    },
 }
 
 /// Runs the `synod` command with the process's arguments, and with `engines` in addition to the
@@ -260,7 +263,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
             exit::PASSED
         }
         Command::Man => man(),
-        Command::Worker => synod_sweep::worker::work(),
+        Command::Worker { weights } => synod_sweep::worker::work_with_weights(&weights),
     };
     interrupt::forbid_exit();
     Engine::installed().inspect(|engine| engine.stop_idle_children());

@@ -209,7 +209,8 @@ impl WorkerOptions {
         let program: PathBuf = std::env::current_exe().map_err(|error| {
             format!("cannot find this executable to start workers ({error}); use --in-process")
         })?;
-        let arguments = [crate::exec::arguments(), vec!["worker".to_owned()]];
+        let weights = source.suite_weights().iter().map(u32::to_string).collect();
+        let arguments = [crate::exec::arguments(), vec!["worker".to_owned()], weights];
         Ok(Executor::Children(program, arguments.concat()))
     }
 

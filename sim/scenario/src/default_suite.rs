@@ -30,8 +30,8 @@ pub struct DefaultSuite {
     scenarios: Vec<Scenario>,
     /// The scenarios as their files define them, by name.
     loaded: BTreeMap<String, Loaded>,
-    /// Indexes into `scenarios`. Computed on first use.
-    schedule: OnceLock<Vec<usize>>,
+    /// Computed on first use.
+    schedule: OnceLock<Schedule>,
 }
 
 impl DefaultSuite {
@@ -140,9 +140,10 @@ impl DefaultSuite {
     /// Returns the index of the scenario that `seed` runs, or `None` if the suite is empty.
     #[must_use]
     pub fn draw_scenario(&self, seed: u64) -> Option<usize> {
-        let schedule = self.schedule.get_or_init(|| schedule(&self.scenarios));
-        let place = seed.checked_rem(schedule.len() as u64)?;
-        schedule.get(usize::try_from(place).ok()?).copied()
+        let weights = self.scenarios.iter().map(|it| (&*it.name, it.weight));
+        self.schedule
+            .get_or_init(|| Schedule::new(weights))
+            .index_of(seed)
     }
 
     /// Returns the scenario that `seed` runs.
@@ -152,16 +153,29 @@ impl DefaultSuite {
     }
 }
 
-/// Spreads each scenario's places over a circle, from an offset that its name decides.
-fn schedule(scenarios: &[Scenario]) -> Vec<usize> {
-    let places = scenarios.iter().enumerate().flat_map(|(index, scenario)| {
-        let weight = u64::from(scenario.weight);
-        let offset = xxh3_64(scenario.name.as_bytes()) >> 32;
-        (0..weight).map(move |nth| ((nth << 32 | offset) / weight, index))
-    });
-    let mut places: Vec<_> = places.collect();
-    places.sort_unstable();
-    places.into_iter().map(|(_, index)| index).collect()
+/// The index of the scenario at each place.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Schedule(Vec<usize>);
+
+impl Schedule {
+    /// Spreads each scenario's places over a circle, from an offset that its name decides.
+    pub fn new<'a>(weights: impl Iterator<Item = (&'a str, u32)>) -> Self {
+        let places = weights.enumerate().flat_map(|(index, (name, weight))| {
+            let (weight, offset) = (u64::from(weight), xxh3_64(name.as_bytes()) >> 32);
+            (0..weight).map(move |nth| ((nth << 32 | offset) / weight, name, index))
+        });
+        let mut places: Vec<_> = places.collect();
+        places.sort_unstable();
+        Self(places.into_iter().map(|(.., index)| index).collect())
+    }
+
+    /// Returns the index of the scenario that `seed` runs, or `None` if there is no scenario.
+    #[must_use]
+    pub fn index_of(&self, seed: u64) -> Option<usize> {
+        let place = seed.checked_rem(self.0.len() as u64)?;
+        self.0.get(usize::try_from(place).ok()?).copied()
+    }
 }
 
 #[cfg(test)]

@@ -139,14 +139,9 @@ impl Library {
         };
         let stored = SCENARIOS.stored(name);
         let mut shorts = self.entries.iter().filter(short);
-        let entry = match (
-            self.entries.iter().find(|entry| entry.name == stored),
-            shorts.next(),
-            shorts.next(),
-        ) {
-            (Some(entry), ..) | (None, Some(entry), None) => entry,
-            _ => return Err(self.unknown(name)),
-        };
+        let exact = self.entries.iter().find(|entry| entry.name == stored);
+        let entry = exact.or_else(|| shorts.next().filter(|_| shorts.next().is_none()));
+        let entry = entry.ok_or_else(|| self.unknown(name))?;
         let mut found = match &entry.origin {
             Origin::File(path) => load_with_warnings(path, sets, &self.known)?,
             Origin::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,

@@ -14,7 +14,7 @@ use synod_core::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::draw::draw_without_random_faults;
 use synod_scenario::plan::{self, Plan};
 
 pub use self::fit::fit;
@@ -147,7 +147,7 @@ pub fn why_inapplicable(
             subject.name()
         ));
     }
-    let plan = draw(scenario, 0);
+    let plan = draw_without_random_faults(scenario, 0);
     if let Some(reason) = membership::unsupported(subject, scenario, &plan) {
         return Some(format!("{} {reason}", scenario_name));
     }

@@ -31,14 +31,17 @@ use crate::settings::{CheckScope, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
 mod error;
+mod on_demand;
 mod selected;
 
 pub use error::SourceError;
+use on_demand::OnDemandSuite;
 pub use selected::SelectedScenarios;
 
 /// The scenarios of a sweep, each loaded once.
 struct ScenarioSource {
     scenarios: SelectedScenarios,
+    on_demand: Option<OnDemandSuite>,
     /// The path and content of the most recently used reproducer.
     repro: Option<(String, Scenario)>,
     settings: Settings,
@@ -51,6 +54,15 @@ struct ScenarioSource {
 /// under test, the bug or a check is unknown.
 pub fn open(settings: &Settings) -> Result<Box<dyn PlanSource>, String> {
     Ok(SelectedScenarios::named(settings)?.into_source(settings)?)
+}
+
+/// As [`open`], given the [`PlanSource::suite_weights`] of the coordinator.
+pub(crate) fn open_with_weights(
+    settings: &Settings,
+    weights: &[u32],
+) -> Result<Box<dyn PlanSource>, String> {
+    let suite = OnDemandSuite::new(settings, weights);
+    Ok(SelectedScenarios::named(settings)?.into_source_with(settings, suite)?)
 }
 
 /// Returns the scenarios that `settings` select.
@@ -173,7 +185,13 @@ fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
 impl ScenarioSource {
     fn scenario_of(&mut self, target: &Target) -> Result<&Scenario, SourceError> {
         match target {
-            Target::Mix(seed) => self.scenarios.draw(*seed, &self.settings.hashes),
+            Target::Mix(seed) => {
+                let suite = self.on_demand.as_mut();
+                match suite.and_then(|it| it.scenario(*seed, &self.settings)) {
+                    Some(scenario) => Ok(scenario),
+                    None => self.scenarios.draw(*seed, &self.settings.hashes),
+                }
+            }
             Target::Scenario(name, _) => self
                 .scenarios
                 .find(name)
@@ -237,6 +255,10 @@ impl PlanSource for ScenarioSource {
 
     fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
         run_in_detail(spec, details)
+    }
+
+    fn suite_weights(&self) -> Vec<u32> {
+        self.scenarios.suite_weights()
     }
 
     fn is_adaptive(&mut self, target: &Target) -> bool {

@@ -125,14 +125,14 @@ impl Settings {
     pub fn argument_for(&self, scenario: &str) -> String {
         let (name, cell) = split_cell(scenario);
         let spellings = [SCENARIOS.shown(name), name];
-        let names: Vec<&str> = self.hashes.keys().map(|name| split_cell(name).0).collect();
+        let is_name = |text: &str| self.hashes.keys().any(|name| split_cell(name).0 == text);
         let file = |given: &String| {
             let whole = || given.strip_suffix(".toml").map(str::len);
             let end = given.find(".toml@").or_else(whole)?;
             let bare = &given[..end];
             // If several files share a scenario name, all but the first are named by their path.
             let is_its_file = spellings.iter().any(|name| Path::new(bare).ends_with(name));
-            let matches = bare == name || !names.contains(&bare) && is_its_file;
+            let matches = bare == name || !is_name(bare) && is_its_file;
             matches.then(|| format!("{bare}.toml{cell}"))
         };
         let file = self.scenarios.iter().find_map(file);

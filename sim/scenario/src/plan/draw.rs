@@ -32,15 +32,35 @@ use crate::value::{Choice, DistributionForm, PerReplica, Ranged};
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
 #[must_use]
 pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
-    draw_with_nemesis_entries(scenario, seed).0
+    draw_with_nemesis_entries(scenario, seed, RandomFaults::Drawn).0
+}
+
+/// As [`draw`], without the faults of the nemesis and of conditions, which take most of the time.
+#[doc(hidden)]
+#[must_use]
+pub fn draw_without_random_faults(scenario: &Scenario, seed: u64) -> Plan {
+    draw_with_nemesis_entries(scenario, seed, RandomFaults::Omitted).0
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RandomFaults {
+    Drawn,
+    Omitted,
 }
 
 /// Returns the scenario entry from which each fault of this seed's plan is drawn.
 pub fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
-    entries::draws(scenario, &draw_with_nemesis_entries(scenario, seed).1)
+    entries::draws(
+        scenario,
+        &draw_with_nemesis_entries(scenario, seed, RandomFaults::Drawn).1,
+    )
 }
 
-fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(FaultNumber, usize)>) {
+fn draw_with_nemesis_entries(
+    scenario: &Scenario,
+    seed: u64,
+    faults: RandomFaults,
+) -> (Plan, Vec<(FaultNumber, usize)>) {
     let situation = scenario
         .is_adaptive()
         .then(|| adaptive::situation(scenario, seed));
@@ -63,18 +83,23 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
         clients: workload.clients,
     };
     let mut script = Vec::new();
-    let random = scenario.nemesis.as_ref().map(|nemesis| {
-        timeline::draw_with_entries(
-            nemesis,
-            &targets,
-            heal.at,
-            scenario.nemesis_number_base(),
-            &mut PlanRng::new(seed).with_swarm(scenario.swarm && situation.is_none()),
-        )
-    });
+    let nemesis = scenario.nemesis.as_ref();
+    let random = nemesis
+        .filter(|_| faults == RandomFaults::Drawn)
+        .map(|nemesis| {
+            timeline::draw_with_entries(
+                nemesis,
+                &targets,
+                heal.at,
+                scenario.nemesis_number_base(),
+                &mut PlanRng::new(seed).with_swarm(scenario.swarm && situation.is_none()),
+            )
+        });
     let (mut nemesis, entries) = random.unwrap_or_default();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
-    crate::conditions::draw(scenario, &targets, heal.at, dice, &mut nemesis);
+    if faults == RandomFaults::Drawn {
+        crate::conditions::draw(scenario, &targets, heal.at, dice, &mut nemesis);
+    }
     nemesis.sort_by_key(|timed| timed.at);
     let (knobs, network, disk) = (
         engine_settings(scenario, dice),

@@ -11,11 +11,11 @@ use synod_scenario::extends;
 use synod_scenario::library::{Library, resolve_with_warnings, split_cell};
 use synod_scenario::load::Loaded;
 use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::draw::draw_without_random_faults;
 
 use super::{
-    ScenarioSource, SourceError, check_names, subject_of, validate_subject, warnings_of,
-    why_skipped,
+    OnDemandSuite, ScenarioSource, SourceError, check_names, subject_of, validate_subject,
+    warnings_of, why_skipped,
 };
 use crate::applicability::{first_parse_error, fit, scenarios_for_other_engines};
 use crate::settings::Settings;
@@ -131,6 +131,12 @@ impl SelectedScenarios {
         self.named.iter().chain(suite)
     }
 
+    pub(super) fn suite_weights(&self) -> Vec<u32> {
+        let scenarios = self.suite.iter().flat_map(DefaultSuite::scenarios);
+        let by_name = BTreeMap::from_iter(scenarios.map(|it| (&it.name, it.weight)));
+        by_name.into_values().collect()
+    }
+
     /// Returns the named scenario `name`.
     pub(super) fn find(&self, name: &str) -> Option<&Scenario> {
         let name = SCENARIOS.stored(name);
@@ -162,7 +168,7 @@ impl SelectedScenarios {
         for loaded in self.all() {
             let (scenario, name) = (&loaded.scenario, || loaded.scenario.name.clone());
             let requirements = sweep_requirements(
-                &draw(scenario, 0),
+                &draw_without_random_faults(scenario, 0),
                 subject_of(settings, scenario),
                 &settings.only,
                 settings.judges.unwrap_or_default().checks(),
@@ -222,8 +228,17 @@ impl SelectedScenarios {
     /// # Errors
     /// Fails if the scenarios do not match [`Settings::hashes`].
     pub fn into_source(self, settings: &Settings) -> Result<Box<dyn PlanSource>, SourceError> {
+        self.into_source_with(settings, None)
+    }
+
+    pub(super) fn into_source_with(
+        self,
+        settings: &Settings,
+        on_demand: Option<OnDemandSuite>,
+    ) -> Result<Box<dyn PlanSource>, SourceError> {
         self.check_unchanged(&settings.hashes)?;
         Ok(Box::new(ScenarioSource {
+            on_demand,
             scenarios: self,
             repro: None,
             settings: settings.clone(),
@@ -231,14 +246,14 @@ impl SelectedScenarios {
     }
 }
 
-fn fit_to_subject(settings: &Settings, scenario: &mut Scenario) {
+pub(super) fn fit_to_subject(settings: &Settings, scenario: &mut Scenario) {
     if let Some(subject) = subject_of(settings, scenario) {
         fit(scenario, subject);
     }
 }
 
 /// Returns the content hash of a scenario, formatted as in `run.json`.
-fn hash_of(loaded: &Loaded) -> String {
+pub(super) fn hash_of(loaded: &Loaded) -> String {
     format!("{:016x}", loaded.content_hash)
 }
 

@@ -352,3 +352,31 @@ fn selected_scenarios_are_not_read_again() {
     let mut source = scenarios.into_source(&settings).unwrap();
     assert!(source.plan(&Target::Scenario(name, 0)).is_ok());
 }
+
+#[test]
+fn loading_on_demand_gives_the_plans_of_the_whole_suite() {
+    let mut settings = Settings::default();
+    let scenarios = SelectedScenarios::load(&settings).unwrap();
+    settings.hashes = scenarios.selection().hashes;
+    let mut whole = scenarios.into_source(&settings).unwrap();
+    let mut worker = open_with_weights(&settings, &whole.suite_weights()).unwrap();
+    for target in (500..532).map(Target::Mix) {
+        assert_eq!(
+            worker.plan(&target).unwrap().plan,
+            whole.plan(&target).unwrap().plan
+        );
+    }
+    assert!(
+        worker.suite_weights().is_empty(),
+        "the whole suite was loaded"
+    );
+
+    settings.hashes.values_mut().for_each(String::clear);
+    let mut worker = open_with_weights(&settings, &whole.suite_weights()).unwrap();
+    assert!(
+        worker
+            .scenario(&Target::Mix(0))
+            .unwrap_err()
+            .contains("edited")
+    );
+}
