@@ -1,7 +1,7 @@
 //! Golden transcripts of replica behaviour, in the style of etcd-io/raft's `testdata`.
 //!
 //! Each file in `interactions/` is a list of commands, each followed by its indented output.
-//! `UPDATE_TRANSCRIPTS=1 cargo test -p synod-engine --test interactions` regenerates the output.
+//! `UPDATE_TRANSCRIPTS=1 cargo test --workspace --test synod_engine_interactions` regenerates the output.
 //! Review the diff before you commit it. The module `operations` has further commands.
 //!
 //! | command | effect |
@@ -713,7 +713,7 @@ fn show_reply(reply: &Reply) -> String {
 
 #[test]
 fn transcripts() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interactions");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../engine/tests/interactions");
     let mut files: Vec<_> = std::fs::read_dir(&folder)
         .expect("the transcript folder exists")
         .map(|entry| entry.expect("a readable entry").path())

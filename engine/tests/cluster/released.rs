@@ -25,7 +25,7 @@ const SESSION: SessionId = SessionId::at(CommandPosition {
 });
 
 fn fixtures(release: &str) -> PathBuf {
-    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../engine/tests");
     tests.join("released").join(release)
 }
 

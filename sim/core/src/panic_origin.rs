@@ -35,7 +35,7 @@ mod tests {
     #[test]
     fn only_the_harness_crates_are_blamed() {
         for own in [
-            "sim/core/src/world/network.rs:7",
+            &file!().replace("panic_origin.rs", "world/network.rs:7"),
             "sim/check/src/checkers/suite.rs:7",
             "sim/linearizability/src/checker/breadth_first.rs:7",
             "sim/scenario/src/plan/draw.rs:7",

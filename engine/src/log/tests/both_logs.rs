@@ -9,6 +9,7 @@ use super::host::{
     ring_of, run, steps, steps_with_snapshots,
 };
 use super::salvage::count_superseded;
+use super::{cases, stride};
 use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
 use crate::ids::{Incarnation, NodeId};
@@ -47,13 +48,6 @@ on_both_logs! {
     salvage_returns_no_record_that_a_lost_record_superseded,
 }
 
-fn cases() -> ProptestConfig {
-    ProptestConfig {
-        cases: 300,
-        ..ProptestConfig::default()
-    }
-}
-
 /// Boots, and returns whether the log is corrupt. If so, the host continues as a node under repair.
 fn boot_into_repair(host: &mut Host<()>, whole: &Recovered) -> bool {
     host.requested = whole.promised;
@@ -82,7 +76,7 @@ fn first_incarnation_is_one(medium: LogMedium) {
 
 fn failed_fsync_and_crash_at_any_points_lose_nothing(medium: LogMedium) {
     for fail in 0..50 {
-        for kill in 0..50 {
+        for kill in (fail % stride() as u64..50).step_by(stride()) {
             let mut host = new_host(medium, fail * 64 + kill, FullProbe::new(None));
             for at in 0..fail + kill {
                 host.disk.fail_sync |= at == fail;
@@ -105,7 +99,7 @@ fn failed_fsync_and_crash_at_any_points_lose_nothing(medium: LogMedium) {
 
 fn crash_and_power_loss_during_a_snapshot_lose_nothing(medium: LogMedium) {
     for kill in 0..30 {
-        for cut in 0..50 {
+        for cut in (kill % stride() as u64..50).step_by(stride()) {
             let mut host = new_host(medium, kill * 64 + cut, FullProbe::new(None));
             host.run_until_idle();
             for _ in 0..3 {
@@ -129,7 +123,7 @@ fn crash_and_power_loss_during_a_snapshot_lose_nothing(medium: LogMedium) {
 
 fn crash_loop_leaves_a_bounded_number_of_segments(medium: LogMedium) {
     for (bug, few) in [(None, true), (Some(Bug::ShortLivesPileUp), false)] {
-        let most = (0..300).map(|seed| {
+        let most = (0..300).step_by(stride()).map(|seed| {
             let mut host = new_host(medium, seed, FullProbe::new(bug));
             host.run_until_idle();
             host.append(300);
@@ -151,7 +145,7 @@ fn truncation_at_any_byte_is_detected_or_harmless(medium: LogMedium) {
     let (disk, whole) = medium_after(medium, 2, &example_steps());
     let files = disk.image();
     for file in 0..files.len() {
-        for length in 0..files[file].1.len() {
+        for length in (0..files[file].1.len()).step_by(stride()) {
             let mut bad = files.clone();
             bad[file].1.truncate(length);
             assert_complete_or_failed(

@@ -269,7 +269,7 @@ fn older_snapshot_replaces_an_installed_one_only_if_quorums_need_every_node() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+    #![proptest_config(super::cases())]
 
     #[test]
     fn durable_records_survive_power_loss_that_destroys_whole_blocks(

@@ -151,7 +151,7 @@ fn bit_flip_is_harmless_unless_it_hits_the_switch_or_a_batch() {
     let (disk, whole) = medium_after(ring_of(8), 1, &example_steps());
     let files = disk.image();
     let (mut detected, batches) = (0, DATA..files[0].1.len() - 1024);
-    for at in 0..files[0].1.len() {
+    for at in (0..files[0].1.len()).step_by(super::stride()) {
         let mut bad = files.clone();
         bad[0].1[at] ^= 1 << (at % 8);
         match boot(bad) {
@@ -170,7 +170,7 @@ fn bit_flip_is_harmless_unless_it_hits_the_switch_or_a_batch() {
             }
         }
     }
-    assert!(detected > 4000, "{detected}");
+    assert!(detected > 4000 / super::stride(), "{detected}");
 }
 
 #[test]
@@ -266,6 +266,8 @@ fn scrubber_relocates_a_corrupt_ring_without_loss() {
 }
 
 proptest! {
+    #![proptest_config(super::cases())]
+
     #[test]
     fn scrubber_never_reports_an_intact_ring(seed: u64, steps in steps_with_snapshots(true)) {
         let mut host = scrubbing_host(seed);

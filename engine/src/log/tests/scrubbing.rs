@@ -19,6 +19,8 @@ use crate::probe::FullProbe;
 use crate::time::{Mono, Span};
 
 proptest! {
+    #![proptest_config(super::cases())]
+
     #[test]
     fn intact_files_are_never_reported_corrupt(seed: u64, steps in steps_with_snapshots(true)) {
         let config = Config {

@@ -708,7 +708,7 @@ impl<O: Observer> World<O> {
     }
 
     /// Like [`World::fork_with_outage`], and also runs the recoveries.
-    #[cfg(test)]
+    #[doc(hidden)]
     pub fn after_power_loss<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
         let mut fork = self.fork_with_outage(nodes, auditor);
         fork.run_recoveries();

@@ -15,8 +15,8 @@ use synod_scenario::fault::{
 };
 use synod_scenario::plan::OperationMix;
 
-use crate::run::*;
-use crate::world::testing;
+use super::*;
+use synod_scenario::plan::samples as testing;
 
 /// The ABD register, modified so that a replica silently replaces a corrupt file with an empty state.
 #[derive(Clone, Copy, Debug)]

@@ -9,8 +9,8 @@ use synod_port::files::FileName;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::known_names::names;
-use crate::run::*;
+use super::*;
+use synod_core::known_names::names;
 
 /// Returns a scenario in which r3 leads, and reaches only r1 after the heal. By then, `laggard` has
 /// missed part of the log.

@@ -16,8 +16,8 @@ use synod_reports::summary::{ResourceUsage, VACUITY_RUNS_MIN};
 use synod_reports::tally::Tally;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 
-use crate::run::*;
-use crate::world::testing;
+use super::*;
+use synod_scenario::plan::samples as testing;
 
 /// The Paxos engine behind a defective or limited adapter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

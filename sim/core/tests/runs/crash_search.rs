@@ -1,41 +1,10 @@
 //! Tests that the crash-point search finds injected bugs reproducibly, and passes correct code.
 
-use synod_adapter::process::ProbeLevel;
-use synod_adapter::time::{Instant, Span};
-use synod_builtin::paxos::Synod;
-use synod_check::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_reports::record::Verdict;
-use synod_scenario::fault::PartitionShape;
-use synod_scenario::plan::{Distribution, Plan};
-
+use super::crash_plan::{by_audits, plan};
 use super::*;
-use crate::run::run;
-use crate::world::testing;
-
-/// Returns a plan with a few writes, small log segments and one isolation of the leader.
-fn plan() -> Plan {
-    let ms = Span::from_millis;
-    let mut plan = testing::with(&[(130, 150, testing::cut(PartitionShape::IsolateLeader))]);
-    let knobs = &mut plan.cluster.knobs;
-    (knobs.election_timeout, knobs.heartbeat) = ((ms(60), ms(120)), ms(20));
-    knobs.segment = 4096;
-    // An fsync is slower than the network, so an accept can arrive before it is durable.
-    plan.disk.sync = Distribution::Constant(ms(4));
-    plan.workload.operations = 12;
-    plan.workload.attempt_timeout = ms(100);
-    plan.heal.at = Instant(0) + ms(350);
-    plan
-}
-
-/// Returns a run checked only by sparsely sampled audits, which passes unless a crash is injected.
-fn by_audits(bug: Option<&str>) -> RunSpec {
-    RunSpec {
-        bug: bug.map(str::to_owned),
-        jury: CheckFilter::only([FENCING_AUDIT, LAST_QUORUM_AUDIT]),
-        probe: ProbeLevel::BugsOnly,
-        ..RunSpec::new(plan())
-    }
-}
+use synod_core::run::crash_points::*;
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
+use synod_scenario::plan::samples as testing;
 
 fn survey(spec: &RunSpec, forks: u64) -> CrashSearchReport {
     let bounds = CrashSearchLimits { forks, failures: 1 };
@@ -127,60 +96,6 @@ fn budget_that_ends_with_a_pass_reports_the_next_pass_as_skipped() {
     let survey = survey(&spec, first_pass);
     assert_eq!(survey.forks, first_pass);
     assert!(survey.left_out > 0);
-}
-
-#[test]
-fn every_fork_matches_its_replay_from_the_start() {
-    let spec = by_audits(Some("accepted-before-fsync"));
-    let mut walk = CrashSearch {
-        subject: &Synod,
-        spec: spec.clone(),
-        bounds: CrashSearchLimits {
-            forks: 0,
-            failures: 0,
-        },
-        report: CrashSearchReport::default(),
-        target_intervals: None,
-        on_progress: &mut |_| (),
-    };
-    let mut run = walk.start_run();
-    let mut digests = BTreeSet::new();
-    for _ in 0..600 {
-        let copy = walk.copy(&run);
-        run.step().expect("the base run passes");
-        let stepped = run.world.watch().and_then(|watch| watch.stepped.take());
-        let Some(stepped) = stepped.filter(|_| copy.world.events().is_multiple_of(11)) else {
-            continue;
-        };
-        let at = CrashPoint {
-            event: copy.world.events(),
-            replica: stepped.node.0 + 1,
-            after: 1,
-            by: CrashKind::Kill,
-            keep: Vec::new(),
-        };
-        let Some(cut) = walk.run_partial_step(&copy, &at) else {
-            continue;
-        };
-        for strike in walk.crash_variants(&cut, stepped.node, &at) {
-            let mut fork = walk.copy(&cut);
-            fork.crash_and_finish(&strike);
-            assert_eq!(
-                fork.plan.strikes,
-                std::slice::from_ref(&strike),
-                "the fork's plan must contain its crash"
-            );
-            let mut replay = spec.clone();
-            replay.plan.strikes = vec![strike.clone()];
-            let (fork, replay) = (
-                fork.into_outcome(&spec, &mut Default::default()).record,
-                super::super::run(&replay).record,
-            );
-            assert_eq!(fork, replay, "{strike}");
-            digests.insert(replay.digest);
-        }
-    }
-    assert!(digests.len() > 20, "only {} distinct runs", digests.len());
 }
 
 #[test]

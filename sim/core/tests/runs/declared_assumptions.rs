@@ -7,8 +7,8 @@ use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 
-use crate::run::*;
-use crate::world::testing;
+use super::*;
+use synod_scenario::plan::samples as testing;
 
 /// The Paxos engine, with election timeouts multiplied by `slower` and with these declarations.
 struct Declared {

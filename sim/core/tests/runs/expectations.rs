@@ -4,8 +4,8 @@ use synod_builtin::abd::Abd;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::known_names::names;
-use crate::run::*;
+use super::*;
+use synod_core::known_names::names;
 
 const HEAD: &str = r#"
 format = 1

@@ -6,8 +6,8 @@ use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::known_names::names;
-use crate::run::*;
+use super::*;
+use synod_core::known_names::names;
 
 /// A deposed primary answers a read after the client has already got an answer from another
 /// replica.

@@ -4,8 +4,8 @@ use synod_builtin::abd::Abd;
 use synod_scenario::library::Library;
 use synod_scenario::plan::draw::draw;
 
-use crate::known_names::names;
-use crate::run::*;
+use super::*;
+use synod_core::known_names::names;
 
 fn passes(name: &str, seed: u64) {
     let library = Library::open(None, &names()).unwrap_or_else(|error| panic!("{error}"));

@@ -26,26 +26,37 @@ use synod_scenario::plan::{
     Expectation, ExpectedOutcome, HealScope, OperationMix, Step as PlanStep, Verb, When,
 };
 
-use super::*;
-use crate::known_names::names;
-use crate::ping::Ping;
-use crate::world::clock::EPOCH;
-use crate::world::quorum_audit::describe_survivors;
-use crate::world::testing;
+use synod_adapter::fault_model::invalid_declaration;
+use synod_adapter::process::{FactLevel, ProbeLevel, Setup, Subject};
+use synod_check::checkers::filter::*;
+use synod_check::checkers::suite::Suite;
+use synod_check::trace::event_log::Line;
+use synod_check::verdict::TestOracle;
+use synod_check::verdict::run_checker::RunChecker;
+use synod_core::known_names::names;
+use synod_core::ping::Ping;
+use synod_core::run::*;
+use synod_core::world::clock::EPOCH;
+use synod_core::world::world::World;
+use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::choices::SeededSource;
+use synod_scenario::plan::Plan;
+use synod_scenario::plan::samples as testing;
 
 mod audits;
-mod background_faults;
 mod beyond_fault_budget;
 mod broken_engine;
 mod chained_catch_up;
 mod check_coverage;
 mod check_selection;
 mod commands_and_effects;
+mod crash_plan;
+mod crash_search;
 mod declared_assumptions;
 mod determinism;
 mod expectations;
 mod failure_precedence;
-mod forks_and_branches;
+mod fencing;
 mod halts_and_stalls;
 mod healing;
 mod injected_bug_counts;
@@ -63,6 +74,8 @@ mod state_size;
 mod stream_independence;
 mod stuck_replicas;
 mod targeted_faults;
+
+synod_scenario::embed_workspace_scenarios!();
 
 fn spec(plan: Plan) -> RunSpec {
     RunSpec::new(plan)

@@ -181,7 +181,10 @@ fn full_disk_refuses_fsyncs_and_names() {
 #[test]
 fn audit_runs_the_quorums_of_the_current_voters() {
     let plan = Arc::new(plan_with(MOVE, ""));
-    let (setup, choices) = (spec(Plan::clone(&plan)).setup(), decision_source(&plan));
+    let (setup, choices) = (
+        spec(Plan::clone(&plan)).setup(),
+        Box::new(SeededSource::new(plan.seed)),
+    );
     let mut world = World::new(plan, &Synod, setup, choices, ());
     let pairs = |[a, b, c]: [u8; 3]| [[a, b], [a, c], [b, c]].map(|pair| pair.map(Node));
     assert_eq!(world.quorums(), pairs([0, 1, 2]));

@@ -22,9 +22,9 @@ use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, Topic
 use synod_scenario::fault::{Fault, LinkFault, ReplicaTarget};
 use synod_scenario::plan::{Distribution, Network};
 
-use crate::run::*;
-use crate::world::counters::Effect;
-use crate::world::testing;
+use super::*;
+use synod_core::world::counters::Effect;
+use synod_scenario::plan::samples as testing;
 
 /// Records the name of every message, by link and in send order.
 #[derive(Clone, Default)]

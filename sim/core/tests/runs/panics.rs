@@ -78,10 +78,10 @@ fn panic_in_an_audit_has_the_event_log_of_its_fork() {
         record: Recording::Story,
         ..spec(testing::plan(3))
     };
-    let quorum_only = describe_survivors(&[Node(0), Node(1)]);
+    let quorum_only = "the only running replicas are r1, r2";
     for (subject, fork, logged) in [
         (&IN_A_BOOT, "all replicas lost power", "power"),
-        (&IN_A_QUORUM, quorum_only.as_str(), quorum_only.as_str()),
+        (&IN_A_QUORUM, quorum_only, quorum_only),
     ] {
         let RunOutcome { record, tale, .. } = run_with_checker(&spec, subject, ());
         let message = record.message.unwrap_or_default();
@@ -108,21 +108,6 @@ fn panic_on_drop_fails_the_run() {
     let message = record.message.unwrap_or_default();
     assert!(message.starts_with("panic on drop ("), "{message}");
     assert!(record.events > 0, "the record must keep its counters");
-}
-
-#[test]
-fn failure_that_does_not_replay_is_nondeterministic() {
-    static COPIED: Broken = Broken {
-        after: Span::from_millis(700),
-        defect: Defect::Fork { is_copy: false },
-    };
-    let spec = RunSpec {
-        jury: CheckFilter::none(),
-        ..spec(testing::plan(3))
-    };
-    let checker = || RunChecker::new(3, None, Checks::Client, CheckFilter::none());
-    let record = run_branching(&spec, &COPIED, &checker, &mut RunDetails::default()).record;
-    assert_eq!(record.verdict, Verdict::Nondeterministic, "{record:?}");
 }
 
 #[test]

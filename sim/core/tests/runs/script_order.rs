@@ -4,8 +4,8 @@ use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::known_names::names;
-use crate::run::*;
+use super::*;
+use synod_core::known_names::names;
 
 const AT_AND_HOLD: &str = r#"
 format = 1

@@ -24,9 +24,9 @@ use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::plan::{Clock, Distribution, Plan, TimedFault, Verb};
 
-use crate::known_names::names;
-use crate::run::RunSpec;
-use crate::world::world::World;
+use synod_core::known_names::names;
+use synod_core::run::RunSpec;
+use synod_core::world::world::World;
 
 /// The default suite. Loading it parses every built-in scenario, so the tests share one copy.
 static DEFAULT_SUITE: LazyLock<DefaultSuite> = LazyLock::new(|| {

@@ -19,9 +19,9 @@ use synod_scenario::fault::{
 use synod_scenario::plan::Distribution;
 use synod_scenario::value::Keyword;
 
-use crate::run::*;
-use crate::world::counters::Effect;
-use crate::world::testing;
+use super::*;
+use synod_core::world::counters::Effect;
+use synod_scenario::plan::samples as testing;
 
 const LATENCY: Span = Span::from_millis(1);
 

@@ -115,7 +115,7 @@ fn with_rng<T>(seed: u64, draw: impl FnOnce(Below<'_>) -> T) -> T {
 
 fn agrees_with_brute_force(data_type: DataType, draw: impl Fn(Below<'_>) -> Vec<Vec<Step>>) {
     let mut seen = [0; 2];
-    for seed in 0..20_000 {
+    for seed in 0..super::scaled(20_000).into() {
         let operations: Vec<Operation> = with_rng(seed, |below| {
             let timed = |steps: Vec<Step>| {
                 let changes = matches!(steps[0], Step::Add(_) | Step::Enqueue(_));
@@ -133,7 +133,10 @@ fn agrees_with_brute_force(data_type: DataType, draw: impl Fn(Below<'_>) -> Vec<
         );
         seen[usize::from(expected)] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 1000), "{seen:?}");
+    assert!(
+        seen.iter().all(|count| *count > super::scaled(1000)),
+        "{seen:?}"
+    );
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::cell::RefCell;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
+use super::scaled;
 use crate::checker::breadth_first::{Remember, SearchResult, search};
 use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
@@ -507,30 +508,34 @@ fn against_brute_force(shape: Shape, cases: u32, max_operations: usize) -> Seen 
 
 #[test]
 fn registers_agree_with_brute_force() {
-    let seen = against_brute_force(Shape::Register, 80_000, 8);
-    assert!(seen.refuted > 1_000, "{seen:?}");
+    let seen = against_brute_force(Shape::Register, scaled(80_000), 8);
+    assert!(seen.refuted > scaled(1_000), "{seen:?}");
 }
 
 #[test]
 fn appends_agree_with_brute_force() {
-    against_brute_force(Shape::Appends, 60_000, 8);
+    against_brute_force(Shape::Appends, scaled(60_000), 8);
 }
 
 #[test]
 fn unique_writes_agree_with_brute_force() {
-    let seen = against_brute_force(Shape::Unique, 60_000, 8);
-    assert!(seen.certified > 5_000, "{seen:?}");
+    let seen = against_brute_force(Shape::Unique, scaled(60_000), 8);
+    assert!(seen.certified > scaled(5_000), "{seen:?}");
     assert!(
-        seen.zones[0] > 5_000 && seen.zones[1] > 5_000 && seen.zones[2] < 6_000,
+        seen.zones[0] > scaled(5_000)
+            && seen.zones[1] > scaled(5_000)
+            && seen.zones[2] < scaled(6_000),
         "{seen:?}"
     );
 }
 
 #[test]
 fn unique_appends_agree_with_brute_force() {
-    let seen = against_brute_force(Shape::UniqueAppends, 60_000, 8);
+    let seen = against_brute_force(Shape::UniqueAppends, scaled(60_000), 8);
     assert!(
-        seen.zones[0] > 5_000 && seen.zones[1] > 5_000 && seen.zones[2] < 6_000,
+        seen.zones[0] > scaled(5_000)
+            && seen.zones[1] > scaled(5_000)
+            && seen.zones[2] < scaled(6_000),
         "{seen:?}"
     );
 }
