@@ -163,3 +163,7 @@ pub mod time;
 
 #[doc(hidden)]
 pub use crate::released::in_root::*;
+
+#[cfg(test)]
+#[path = "../../sim/unit-tests/sampling.rs"]
+mod sampling;

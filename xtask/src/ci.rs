@@ -36,6 +36,10 @@ const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --den
 const LONG_TESTS: &str = "test --workspace --tests --no-fail-fast -- --ignored \
     --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker";
 
+/// The cargo arguments that run the tests which otherwise take a sample of their cases.
+const SAMPLED_TESTS: &str = "test --workspace --test synod_core --test synod_engine \
+    --test synod_linearizability -- world::tests log::tests checker::tests";
+
 /// The number of steps that run at once. Sweeps and builds use every core, so a second step is only
 /// needed to fill the time in which the first is single-threaded.
 const CONCURRENT_STEPS: usize = 2;
@@ -204,7 +208,10 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
     let costs = format!("sweep --seeds 300000..301000 --verify-determinism 5% --track {COSTS}");
     let mut rustdoc = cargo::command();
     rustdoc.env("RUSTDOCFLAGS", "--deny warnings");
+    let mut all_cases = cargo::command();
+    all_cases.env("ALL_CASES", "1");
     vec![
+        Step::new("all-cases", all_cases, SAMPLED_TESTS),
         synod_step(build, "cost-sweep", &costs),
         synod_step(build, "crash-points", "crash-points"),
         synod_step(

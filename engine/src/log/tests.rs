@@ -9,13 +9,9 @@ mod ring;
 mod salvage;
 mod scrubbing;
 
-/// Returns the step of a loop over many cases: 1 in the optimised build of `--lib`, and otherwise a
-/// prime, so that the cases still cover every alignment.
+/// Returns the step of a loop over many cases. A prime still covers every alignment.
 fn stride() -> usize {
-    match env!("CARGO_PKG_NAME") {
-        "synod-unit-tests" => 7,
-        _ => 1,
-    }
+    crate::sampling::divisor(7) as usize
 }
 
 fn cases() -> proptest::test_runner::Config {

@@ -23,8 +23,18 @@ fn page_of(
 }
 
 #[test]
+fn runs_full_of_markup_give_a_small_page_without_any() {
+    assert_small_and_escaped(10);
+}
+
+#[test]
+#[ignore = "long"]
 fn a_hundred_thousand_runs_full_of_markup_give_a_small_page_without_any() {
-    let lines = (0..100_000).map(|seed| {
+    assert_small_and_escaped(100);
+}
+
+fn assert_small_and_escaped(thousands: u64) {
+    let lines = (0..thousands * 1000).map(|seed| {
         let mut line = line("plain", seed);
         if seed % 50 < 2 {
             let letters = String::from_iter(
@@ -60,7 +70,10 @@ fn a_hundred_thousand_runs_full_of_markup_give_a_small_page_without_any() {
     });
     assert!(page.len() < BYTES_MAX, "{} bytes", page.len());
     assert!(!page.contains("<b>") && !page.contains("\"'"));
-    assert!(page.contains("100,000 runs of &lt;b&gt;title") && page.contains(" more are in "));
+    assert!(
+        page.contains(&format!("{thousands},000 runs of &lt;b&gt;title"))
+            && page.contains(" more are in ")
+    );
 }
 
 #[test]

@@ -71,3 +71,7 @@ pub mod world;
 use synod_builtin as _;
 #[cfg(test)]
 synod_scenario::embed_workspace_scenarios!();
+
+#[cfg(test)]
+#[path = "../../unit-tests/sampling.rs"]
+mod sampling;

@@ -136,3 +136,7 @@ pub use history::spec::Effect;
 /// panics.
 #[doc(hidden)]
 pub const ROOT_FILE: &str = file!();
+
+#[cfg(test)]
+#[path = "../../unit-tests/sampling.rs"]
+mod sampling;

@@ -119,6 +119,12 @@ impl Workload for RedisCommands {
 
 synod_sim::test!(
     passes_the_default_suite,
-    seeds = 0..100,
+    seeds = 0..10,
     workload = RedisCommands
 );
+
+#[test]
+#[ignore = "long"]
+fn passes_further_seeds() {
+    synod_sim::testing::suite_passes(".", 10..100, super::settings_for(RedisCommands));
+}

@@ -123,21 +123,23 @@ fn crash_and_power_loss_during_a_snapshot_lose_nothing(medium: LogMedium) {
 
 fn crash_loop_leaves_a_bounded_number_of_segments(medium: LogMedium) {
     for (bug, few) in [(None, true), (Some(Bug::ShortLivesPileUp), false)] {
-        let most = (0..300).step_by(stride()).map(|seed| {
-            let mut host = new_host(medium, seed, FullProbe::new(bug));
-            host.run_until_idle();
-            host.append(300);
-            host.promise();
-            host.run_until_idle();
-            let most = peak_segments_in_crash_loop(&mut host, seed % 30);
-            host.run_until_idle();
-            assert!(host.ready && host.last.records.len() == 1);
-            most
-        });
-        let most = most.max().expect("at least one seed ran");
         // A boot continues in its ring, so the bug cannot affect one.
         let few = few || medium != LogMedium::Files;
-        assert_eq!(most <= 7, few, "{most} segments");
+        let mut peaks = (0..300)
+            .step_by(if few { stride() } else { 1 })
+            .map(|seed| {
+                let mut host = new_host(medium, seed, FullProbe::new(bug));
+                host.run_until_idle();
+                host.append(300);
+                host.promise();
+                host.run_until_idle();
+                let most = peak_segments_in_crash_loop(&mut host, seed % 30);
+                host.run_until_idle();
+                assert!(host.ready && host.last.records.len() == 1);
+                most
+            });
+        let excess = peaks.find(|most| *most > 7);
+        assert_eq!(excess.is_none(), few, "{excess:?} segments");
     }
 }
 

@@ -43,10 +43,11 @@ pub(super) fn world_of<O: Observer>(
     )
 }
 
-/// Returns the seeds for a property test: 300, or more with `PROPTEST_CASES=10000`.
+/// Returns the cases of a property test: a sample of 300, or of more with `PROPTEST_CASES=10000`.
+pub(super) fn cases() -> u32 {
+    proptest::test_runner::Config::default().cases.max(300) / crate::sampling::divisor(6)
+}
+
 pub(super) fn many_seeds() -> std::ops::Range<u64> {
-    0..proptest::test_runner::Config::default()
-        .cases
-        .max(300)
-        .into()
+    0..cases().into()
 }

@@ -7,10 +7,6 @@ pub(super) mod registers;
 pub(super) mod small_objects;
 pub(crate) mod small_registers;
 
-/// Returns `cases` in the optimised build of `--lib`, and a twentieth without optimisation.
-pub(crate) fn scaled(cases: u32) -> u32 {
-    match env!("CARGO_PKG_NAME") {
-        "synod-unit-tests" => cases.div_ceil(20),
-        _ => cases,
-    }
+fn scaled(cases: u32) -> u32 {
+    cases / crate::sampling::divisor(20)
 }

@@ -43,7 +43,7 @@ fn panic_is_attributed_by_its_location() {
     let (subject, harness) = (Some(Cause::SubjectPanic), Some(Cause::HarnessPanic));
     assert_eq!(cause("boom (engine/src/roles/acceptor.rs:7)"), subject);
     assert_eq!(cause("boom (sim/builtin/src/primary_copy.rs:7)"), subject);
-    assert_eq!(cause("boom (sim/core/src/world/network.rs:7)"), harness);
+    assert_eq!(cause(concat!("boom (", file!(), ":7)")), harness);
 }
 
 #[test]

@@ -188,7 +188,10 @@ fn disk_faults_respect_atomic_pages_and_journaled_names() {
         sectors += world.effects(Effect::LostSectors);
         names += world.effects(Effect::LostNames);
     }
-    assert!(sectors > 300 && names > 300, "{sectors}, {names}");
+    assert!(
+        sectors.min(names) > testing::cases().into(),
+        "{sectors}, {names}"
+    );
 }
 
 #[test]

@@ -269,7 +269,7 @@ fn run_seed(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(testing::cases()))]
 
     /// Set `PROPTEST_CASES=10000` for more cases.
     #[test]
