@@ -51,7 +51,7 @@ impl ExecOptions {
                 server_file::install(
                     file.as_ref(),
                     step_timeout,
-                    !matches!(command, Command::Worker { .. }),
+                    !matches!(command, Command::Worker),
                 )
             }
             (Some(_), Some(_)) => Err(CommandError::usage(

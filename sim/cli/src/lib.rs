@@ -185,10 +185,7 @@ pub enum Command {
     Man,
     /// Run the jobs of a parent process (internal)
     #[command(hide = true)]
-    Worker {
-        /// The weights of the default suite
-        weights: Vec<u32>,
-    },
+    Worker,
 }
 
 /// Runs the `synod` command with the process's arguments, and with `engines` in addition to the
@@ -263,7 +260,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
             exit::PASSED
         }
         Command::Man => man(),
-        Command::Worker { weights } => synod_sweep::worker::work_with_weights(&weights),
+        Command::Worker => {
+            let worker = matches.subcommand_matches("worker");
+            let weights = worker
+                .and_then(|it| it.get_many("weights"))
+                .into_iter()
+                .flatten();
+            synod_sweep::worker::work_with_weights(&Vec::from_iter(weights.copied()))
+        }
     };
     interrupt::forbid_exit();
     Engine::installed().inspect(|engine| engine.stop_idle_children());
@@ -272,7 +276,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
 
 /// Returns the definition of the whole command line.
 fn definition() -> clap::Command {
-    ExecOptions::augment_args(Cli::command())
+    // The released `Command::Worker` cannot gain a field.
+    let weights = clap::Arg::new("weights")
+        .help("The weights of the default suite")
+        .num_args(1..)
+        .value_parser(clap::value_parser!(u32));
+    ExecOptions::augment_args(Cli::command()).mut_subcommand("worker", |it| it.arg(weights))
 }
 
 fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error> {
