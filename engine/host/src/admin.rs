@@ -247,11 +247,19 @@ impl Admin {
     /// If the node cannot be reached, or does not finish within the timeout.
     pub fn snapshot(&mut self, address: &Address) -> Result<NodeStatus, AdminError> {
         let applied = self.status_of(address)?.applied_index;
+        let saved = |reply: AdminReply| match reply {
+            AdminReply::Status(it) if it.snapshot_index.unwrap_or(0) >= applied => Some(*it),
+            _ => None,
+        };
+        // A busy node ignores a request. But a needless one displaces the second newest snapshot, which
+        // `discard_snapshots` falls back to.
+        let mut has_asked = false;
         self.repeat(|admin| {
-            admin.attempt(address, &AdminRequest::Snapshot, |reply| match reply {
-                AdminReply::Status(it) if it.snapshot_index.unwrap_or(0) >= applied => Some(*it),
-                _ => None,
-            })
+            if has_asked && let Ok(status) = admin.attempt(address, &AdminRequest::Status, saved)? {
+                return Ok(Ok(status));
+            }
+            has_asked = true;
+            admin.attempt(address, &AdminRequest::Snapshot, saved)
         })
     }
 

@@ -100,6 +100,8 @@ fn a_wrong_snapshot_is_discarded_only_if_the_log_can_replace_it() {
     ] {
         let build = correct();
         let mut local = LocalCluster::of_builds(1, || build.clone());
+        // Otherwise the automatic raise can add a slot during a snapshot.
+        local.admin().raise_version().unwrap();
         let client = local.client();
         for fault in faults {
             // More than a segment, so that compaction removes one.
