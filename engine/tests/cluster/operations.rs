@@ -186,6 +186,7 @@ fn clones_of_the_applied_state_serve_reads_on_other_threads() {
         view.read(&operation, &mut result);
         result
     };
+    #[expect(clippy::disallowed_methods, reason = "the test is about threads")]
     std::thread::scope(|threads| {
         let readers = [threads.spawn(read), threads.spawn(read)];
         cluster.append(session, 1, "k", b"new");

@@ -85,7 +85,7 @@ fn spec(plan: Plan) -> RunSpec {
 fn plan_from(keys: &str) -> Plan {
     let text = format!("format = 1\ntitle = 't'\nwhy = 'w'\n{keys}");
     draw(
-        &synod_scenario::load::parse("x", &text, &[], &names()).unwrap(),
+        &synod_scenario::load::parse("x", &text, &[], &names()).expect("the keys are valid"),
         1,
     )
 }
