@@ -225,6 +225,16 @@ expect = { value = { key = "k", is = "<script>x</script>" }, within = "1s" }
 "#;
 
 #[test]
+fn an_empty_default_suite_is_refused_before_results_are_written() {
+    let temp = folder();
+    let at = temp.path();
+    std::fs::create_dir_all(at.join("scenarios/regressions")).expect("the path is writable");
+    std::fs::write(at.join("scenarios/regressions/a.toml"), HOSTILE).expect("the path is writable");
+    assert_eq!(run(at, "sweep --seeds 0..1 --out swept").status, Some(2));
+    assert!(!at.join("swept").exists());
+}
+
+#[test]
 fn no_command_overwrites_its_input() {
     let temp = folder();
     let at = temp.path();

@@ -309,10 +309,10 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, SourceError> 
         first_reason = first_reason.take().or(why.clone());
         why.is_none()
     });
-    match first_reason {
-        Some(why) if mix.scenarios().is_empty() => Err(SourceError::Inapplicable(why)),
-        _ => Ok(mix),
+    if mix.scenarios().is_empty() {
+        return Err(first_reason.map_or(SourceError::EmptySuite, SourceError::Inapplicable));
     }
+    Ok(mix)
 }
 
 /// Returns `new` with a canonical path, or `None` if `all` already contains it. If another file
