@@ -72,7 +72,7 @@ fn unmet(summary: &Summary) -> Vec<String> {
     }
     let notes = [
         ("milestones not reached", milestones),
-        ("faults without effect", entries),
+        ("fault entries without effect", entries),
     ];
     notes
         .into_iter()
@@ -102,7 +102,7 @@ fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
     }
     (!gaps.is_empty()).then(|| {
         format!(
-            "{title} (allowed below {VACUITY_RUNS_MIN} runs of a scenario): {}",
+            "{title} (an error after {VACUITY_RUNS_MIN} runs of a scenario): {}",
             named.join("; ")
         )
     })

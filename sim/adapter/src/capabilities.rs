@@ -7,7 +7,8 @@ use crate::{membership::OperatorCommand, process::ProbeLevel, *};
 /// Defines [`Capabilities`], and the macro with which [`Subject`] gets a method for each flag.
 macro_rules! capabilities {
     ($($(#[$doc:meta])+ $flag:ident = $default:literal;)+) => {
-        /// The result of [`Subject::capabilities`].
+        /// The features and guarantees that an engine declares. They decide which faults and checks
+        /// apply. Build the value like this, and return it from [`Subject::capabilities`]:
         ///
         /// ```
         /// let mut capabilities = synod_adapter::Capabilities::default();
@@ -48,7 +49,7 @@ macro_rules! capabilities {
         }
 
         impl Capabilities {
-            /// Returns all that `subject` declares, also by overriding the method of a single flag.
+            /// Returns the capabilities of `subject`, including the flags whose own methods it overrides.
             #[must_use]
             pub fn of(subject: &dyn Subject) -> Self {
                 Self { $($flag: subject.$flag(),)+ ..subject.capabilities() }
@@ -146,7 +147,7 @@ capabilities! {
 
     /// Whether a session with up to 256 requests expires only after more than
     /// [`EngineSettings::sessions`] sessions were opened. If so, an earlier [`Refusal::SessionGone`] fails
-    /// the `answers` check.
+    /// the `reply-consistency` check.
     keeps_sessions = false;
 
     /// Whether a replica behaves the same at every [`ProbeLevel`]. If so, audits run

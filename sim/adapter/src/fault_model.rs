@@ -43,7 +43,7 @@ pub fn invalid_declaration(subject: &dyn Subject, setup: &Setup) -> Option<Strin
     if let Some(workload) = subject.workload() {
         if !subject.runs_workloads() {
             let rule = "the engine cannot run a workload: it is no `ReplicatedLog`, and does not \
-                        declare `Subject::runs_workloads`";
+                        declare `Capabilities::runs_workloads`";
             return Some(rule.to_owned());
         }
         if workload.audit_reads().is_empty() {

@@ -21,7 +21,7 @@ Examples:
   synod new-harness my-server --server-file           a file for `synod sweep --server`
   synod new-harness my-service --state-machine        a state machine on Synod's engine
 
-The project contains a small working engine with one injectable bug. Replace the engine in \
+By default, the project has a small working engine with one injectable bug. Replace the engine in \
 src/engine.rs, node.py, main.go or node.mjs with your own.")]
 pub struct NewHarnessArgs {
     /// The name of the package and of the engine: lowercase letters, digits and hyphens, starting
@@ -30,7 +30,7 @@ pub struct NewHarnessArgs {
     /// The language of the engine
     #[arg(long, value_enum, default_value = "rust")]
     lang: Language,
-    /// Write a small bank with its simulation test and its server, in place of an engine
+    /// Write an example state machine, a bank, with its simulation test and its server, in place of an engine
     #[arg(long, conflicts_with = "lang")]
     state_machine: bool,
     /// Write a server file for an unmodified Linux program, in place of an engine

@@ -160,7 +160,8 @@ fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
     if let Some(left_out) = left_out {
         why.push_str(&format!("; the heal leaves {left_out}"));
     }
-    format!("{why}. The original run had {}.", from.faults().count())
+    let original = from.faults().count();
+    format!("{why}. Faults in the original run: {original}.")
 }
 
 /// The state of the search.
