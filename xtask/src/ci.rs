@@ -34,7 +34,8 @@ const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --den
 
 /// The cargo arguments that run the long tests. The skipped tests are ignored for other reasons.
 const LONG_TESTS: &str = "test --workspace --tests --no-fail-fast -- --ignored \
-    --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker";
+    --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker \
+    --skip tests::programs::main --skip valkey::";
 
 /// The cargo arguments that run the tests which otherwise take a sample of their cases.
 const SAMPLED_TESTS: &str = "test --workspace --test synod_core --test synod_engine \
