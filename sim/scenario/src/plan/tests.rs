@@ -180,13 +180,17 @@ fn assert_round_trip(plan: &Plan) {
     assert_eq!(&draw(&scenario, plan.seed), plan, "{text}");
 }
 
+/// Drops the options of the adapter kit, as a sweep does for the built-in engine.
+fn without_kit_options(mut scenario: Scenario) -> Scenario {
+    scenario
+        .own
+        .retain(|name, _| !["batching", "voters"].contains(&name.as_str()));
+    scenario
+}
+
 fn assert_plans_of_seed(seed: u64) {
-    for mut scenario in library() {
-        // A sweep drops the options of the adapter kit for the built-in engine.
-        scenario
-            .own
-            .retain(|name, _| !["batching", "voters"].contains(&name.as_str()));
-        let plan = draw(&scenario, seed);
+    for scenario in library() {
+        let plan = draw(&without_kit_options(scenario), seed);
         assert_valid(&plan);
         assert_round_trip(&plan);
     }
@@ -377,7 +381,7 @@ fn a_longer_run_has_more_operations_and_faults_at_the_same_rate() {
     let sets = ["longer=10".to_owned()];
     let mut faults = [0; 2];
     for (name, text) in embedded::files() {
-        let read = |sets: &[String]| parse(name, text, sets, &names());
+        let read = |sets: &[String]| parse(name, text, sets, &names()).map(without_kit_options);
         let Ok(longer) = read(&sets) else {
             assert!(
                 read(&[]).expect("the scenario is valid").repro.is_some(),
