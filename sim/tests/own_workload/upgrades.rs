@@ -159,6 +159,21 @@ fn the_rule_changes_only_once_every_replica_is_upgraded() {
 }
 
 #[test]
+fn a_removed_replica_with_the_previous_release_may_halt_at_the_raise() {
+    // With this seed, r1 catches up after its removal.
+    let steps = [
+        "[repro]\nscenario = 'script'\nseed = 42\n\
+         [cluster]\nreplicas = 2\nvoters = ['r1']\nversion = 3\n[heal]\nat = '10s'",
+        "at = '50ms'\nreconfigure = { voters = ['r2'] }",
+        "at = '150ms'\nraise-version = 4",
+        "at = '7s'\nreboot = { replicas = 'all', keep = 'nothing' }",
+        "expect = { halted = 'r1', within = '2s' }",
+    ];
+    let settings = settings_for(Upgrade::<CORRECT>);
+    assert_eq!(run_script(settings, &steps.join("\n[[step]]\n")), None);
+}
+
+#[test]
 fn each_mistake_of_an_upgrade_is_named() {
     for (settings, words) in [
         (

@@ -105,7 +105,8 @@ impl<'o> Lifecycle<'_, 'o> {
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
     pub fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        match (self.config.server, self.membership.log.disk(node)) {
+        let log = &self.membership.log;
+        match (self.config.server, log.disk(node)) {
             // A server may exit until it has joined, as etcd does, and once it is being removed.
             (Some(_), DiskIdentity::Pending) => {
                 let boot = ScheduledEvent::Boot {
@@ -116,6 +117,16 @@ impl<'o> Lifecycle<'_, 'o> {
                     .schedule_after(self.config.min_election_timeout(), boot);
             }
             (Some(_), DiskIdentity::Void) => {}
+            // A raise does not wait for the upgrade of a removed replica.
+            (_, DiskIdentity::Of(member))
+                if !damaged
+                    && log.is_removed(member)
+                    && !log.is_needed(member)
+                    && self.machines[node].version < log.latest().version =>
+            {
+                let why = format_args!("it may halt, because it is removed and not upgraded");
+                self.ctx.trace(node, "excused", why);
+            }
             _ => self.check_halt(node, reason, damaged),
         }
         let restarts = self.machines[node].comes_back
