@@ -17,6 +17,9 @@ const OPEN_LOOP_MAX: usize = 32;
 /// The share of the workload's requests that end at a definite refusal, in parts per million.
 const FAIL_ON_REFUSAL_PPM: u32 = 250_000;
 
+/// The owner of the random stream for the values of a `preload`. No client has this number.
+const PRELOADER: u16 = u16::MAX;
+
 impl Clients {
     /// Starts the workload by scheduling the first request in each lane of each client.
     pub fn begin(&mut self, ctx: &mut Context<'_>) {
@@ -92,11 +95,12 @@ impl Clients {
         let choices = &mut *ctx.choices;
         choices.about(DecisionTarget::Request(client, number));
         let mut drawn = self.keys.draw(&self.workload, client, choices)?;
-        let preloaded = self.keys_to_preload.next();
+        if hot {
+            drawn.key = self.keys.hot_key(drawn.key);
+        }
+        let (original, preloaded) = (drawn, self.keys_to_preload.next());
         if let Some(key) = preloaded {
             drawn = self.keys.first_write(key);
-        } else if hot {
-            drawn.key = self.keys.hot_key(drawn.key);
         }
         let on_refusal =
             if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) && preloaded.is_none() {
@@ -115,9 +119,16 @@ impl Clients {
             (Some(own), Kind::Get) => own.draw(OperationKind::Read, Client(client), choices),
             (Some(own), _) => own.draw(OperationKind::Write, Client(client), choices),
             (None, _) => {
-                let mut call = self.keys.call(drawn, process, self.values, last_seen);
+                let mut call = self.keys.call(original, process, self.values, last_seen);
                 self.variations
                     .apply(&mut call.action, last_seen, client, choices);
+                // The replaced operation has made its draws, so a preload shifts no later value.
+                if preloaded.is_some() {
+                    call = self.keys.call(drawn, process, self.values, last_seen);
+                    choices.about(DecisionTarget::Client(PRELOADER));
+                    self.variations
+                        .apply(&mut call.action, last_seen, PRELOADER, choices);
+                }
                 call
             }
         };
