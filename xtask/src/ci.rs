@@ -32,7 +32,8 @@ const HUNTED_BUGS: &str =
 /// The cargo arguments that lint every target of a workspace.
 const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --deny warnings";
 
-/// The cargo arguments that run the long tests. The skipped tests are ignored for other reasons.
+/// The cargo arguments that run the long tests. The skipped tests need external data or Valkey,
+/// write fixtures, or run only as a child of another test.
 const LONG_TESTS: &str = "test --workspace --tests --no-fail-fast -- --ignored \
     --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker \
     --skip tests::programs::main --skip valkey::";

@@ -117,7 +117,8 @@ impl<'o> Lifecycle<'_, 'o> {
                     .schedule_after(self.config.min_election_timeout(), boot);
             }
             (Some(_), DiskIdentity::Void) => {}
-            // A raise does not wait for the upgrade of a removed replica.
+            // The cluster version rises once all members are upgraded. A removed replica with older
+            // software can still receive that entry, and must halt because it cannot apply it.
             (_, DiskIdentity::Of(member))
                 if !damaged
                     && log.is_removed(member)

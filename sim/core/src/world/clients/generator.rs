@@ -122,7 +122,8 @@ impl Clients {
                 let mut call = self.keys.call(original, process, self.values, last_seen);
                 self.variations
                     .apply(&mut call.action, last_seen, client, choices);
-                // The replaced operation has made its draws, so a preload shifts no later value.
+                // A preload discards that call and uses its own random stream. The client's stream
+                // thus advances equally with and without the preload, which shrinking relies on.
                 if preloaded.is_some() {
                     call = self.keys.call(drawn, process, self.values, last_seen);
                     choices.about(DecisionTarget::Client(PRELOADER));
