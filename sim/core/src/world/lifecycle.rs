@@ -105,8 +105,7 @@ impl<'o> Lifecycle<'_, 'o> {
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
     pub fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        let log = &self.membership.log;
-        match (self.config.server, log.disk(node)) {
+        match (self.config.server, self.membership.log.disk(node)) {
             // A server may exit until it has joined, as etcd does, and once it is being removed.
             (Some(_), DiskIdentity::Pending) => {
                 let boot = ScheduledEvent::Boot {
@@ -117,17 +116,6 @@ impl<'o> Lifecycle<'_, 'o> {
                     .schedule_after(self.config.min_election_timeout(), boot);
             }
             (Some(_), DiskIdentity::Void) => {}
-            // The cluster version rises once all members are upgraded. A removed replica with older
-            // software can still receive that entry, and must halt because it cannot apply it.
-            (_, DiskIdentity::Of(member))
-                if !damaged
-                    && log.is_removed(member)
-                    && !log.is_needed(member)
-                    && self.machines[node].version < log.latest().version =>
-            {
-                let why = format_args!("it may halt, because it is removed and not upgraded");
-                self.ctx.trace(node, "excused", why);
-            }
             _ => self.check_halt(node, reason, damaged),
         }
         let restarts = self.machines[node].comes_back
@@ -159,8 +147,18 @@ impl<'o> Lifecycle<'_, 'o> {
         }
     }
 
-    /// Checks that an injected fault forces a halt of `node`, and logs the data that it has lost.
+    /// Checks that `node` was forced to halt, and logs why.
     fn check_halt(&mut self, node: Node, reason: &str, damaged: bool) {
+        // The cluster version rises once all members are upgraded. A removed replica with older
+        // software can still receive that entry, and must halt because it cannot apply it.
+        let log = &self.membership.log;
+        let is_removed = matches!(log.disk(node), DiskIdentity::Of(member)
+            if log.is_removed(member) && !log.is_needed(member));
+        if !damaged && is_removed && self.machines[node].version < log.latest().version {
+            let why = format_args!("it may halt, because it is removed and not upgraded");
+            self.ctx.trace(node, "excused", why);
+            return;
+        }
         let budget = lend!(self => Budget { config, machines, membership, storage_checks });
         if budget.needs_diverged_voter() {
             self.storage_checks.injected.record_spread_divergence(node);
