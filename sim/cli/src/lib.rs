@@ -21,7 +21,7 @@
 //! | run many seeds | `sweep`, `merge`, `triage`, `diff`, `crash_points` |
 //! | debug one run | `replay`, `shrink`, `explain`, `trace` |
 //! | write scenarios and adapters | `scenario`, `try_scenario`, `new_harness`, `schema` |
-//! | measure the harness | `bugs`, `hunt`, [`mod@bench`] |
+//! | measure the harness | `bugs`, `hunt`, `bench` |
 //! | check a recorded history | [`check_history`] |
 //! | run scenarios from `cargo test` | [`testing`] |
 //! | shared arguments | `options`, `exec`, `profile`, `units`, `run_selector` |

@@ -4,7 +4,7 @@
 //! serialised piece by piece while the executor continues.
 //!
 //! - From cluster version 2 on: the number 2^63 (u64), which release 0.1.0 rejects as an applied
-//!   index, and the [membership](crate::codec::membership).
+//!   index, and the [membership].
 //! - The applied index (u64) and the number of sessions (u32).
 //! - For each session, in order of id: the id, the slot of its latest command, and the sequence
 //!   number below which replies are acknowledged (u64 each); whether it is unused (u8); if so, its

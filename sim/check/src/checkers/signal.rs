@@ -19,7 +19,7 @@ crate::reasons! {
 /// The result of a check: `Ok`, or the reason why the property is violated.
 pub type CheckResult = Result<(), FailureReason>;
 
-/// A [`CheckResult`] with its reason rendered as a message.
+/// The result of a check, with its reason rendered as a message.
 pub type Finding = Result<(), String>;
 
 pub(crate) fn to_finding(check: &str, result: CheckResult) -> Finding {

@@ -212,7 +212,7 @@ pub enum FaultStage {
 }
 
 impl FaultStage {
-    /// Returns the stage's spelling in [`Event::Fault`](super::event::Event::Fault) and `--kind`.
+    /// Returns the stage's spelling in [`Event::Fault`] and `--kind`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -10,7 +10,7 @@
 //!
 //! Each fork runs to its end under the usual checks and audits.
 //!
-//! Some [windows](Window) of disk activity occur only after a crash or an I/O error, for example
+//! Some windows of disk activity occur only after a crash or an I/O error, for example
 //! during recovery. For those, the search repeats on a run that contains the earlier crash, and
 //! injects crashes only in the new windows.
 //!

@@ -658,7 +658,7 @@ impl<O: Observer> World<O> {
     }
 }
 
-/// The [last-quorum audit](super::quorum_audit).
+/// The last-quorum audit, which the module `quorum_audit` describes.
 impl<O: Observer> World<O> {
     /// Makes audits far more frequent, and aims them at suspicious points.
     ///
@@ -789,7 +789,7 @@ impl<O: Observer> World<O> {
     }
 }
 
-/// The [fencing audit](super::fencing_audit).
+/// The fencing audit, which the module `fencing_audit` describes.
 impl<O: Observer> World<O> {
     /// Returns the message that was picked for the fencing audit since the last call.
     pub const fn take_fencing_sample(&mut self) -> Option<FencingSample> {

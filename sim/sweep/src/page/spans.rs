@@ -147,7 +147,7 @@ impl Spans {
     }
 }
 
-/// The released form of [`spans_of`], which has only the rows and so decodes each fault from its
+/// The released form of `spans_of`, which has only the rows and so decodes each fault from its
 /// description. Synod does not use it.
 #[must_use]
 pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec<Span> {
