@@ -147,8 +147,8 @@ impl Spans {
     }
 }
 
-/// The released form of `spans_of`, which has only the rows and so decodes each fault from its
-/// description. Synod does not use it.
+/// Builds the spans from the rows alone, by decoding each fault from its description. It is kept for
+/// compatibility, and Synod does not use it.
 #[must_use]
 pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec<Span> {
     let described = |row: &Row| {
