@@ -17,7 +17,8 @@ jobs:
       matrix:
         os: [ubuntu-24.04, macos-15]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 75
+    # Without a cache, `--full` takes about 200 CPU minutes.
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v7
         with:

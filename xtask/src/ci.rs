@@ -3,6 +3,8 @@
 //! The default steps reuse the build of `cargo test --workspace`. `--full` adds the long sweeps and
 //! the steps that need a build of their own.
 
+mod long_tests;
+
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -32,15 +34,12 @@ const HUNTED_BUGS: &str =
 /// The cargo arguments that lint every target of a workspace.
 const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --deny warnings";
 
-/// The cargo arguments that run the long tests. The skipped tests need external data or Valkey,
-/// write fixtures, or run only as a child of another test.
-const LONG_TESTS: &str = "test --workspace --tests --no-fail-fast -- --ignored \
-    --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker \
-    --skip tests::programs::main --skip valkey::";
+/// The cargo arguments that run the tests whose names follow. With `--test NAME` in place of
+/// `--tests`, cargo would compile the optimised crates again.
+const NAMED_TESTS: &str = "test --workspace --tests --no-fail-fast --";
 
-/// The cargo arguments that run the tests which otherwise take a sample of their cases.
-const SAMPLED_TESTS: &str = "test --workspace --test synod_core --test synod_engine \
-    --test synod_linearizability -- world::tests log::tests checker::tests";
+/// The modules of the tests that take a sample of their cases unless `ALL_CASES` is set.
+const SAMPLED_TESTS: &str = "world::tests log::tests checker::tests";
 
 /// The number of steps that run at once. Sweeps and builds use every core, so a second step is only
 /// needed to fill the time in which the first is single-threaded.
@@ -123,7 +122,9 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
         Step::new("browser", Command::new(&build.xtask), "browser"),
     ];
     if arguments.full {
-        exclusive.push(Step::new("long-tests", cargo::command(), LONG_TESTS));
+        let names = long_tests::names(root)?.join(" ");
+        let arguments = format!("{NAMED_TESTS} --ignored {names}");
+        exclusive.push(Step::new("long-tests", cargo::command(), &arguments));
     }
 
     let all = concurrent.iter().chain(&exclusive);
@@ -210,7 +211,7 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
     let costs = format!("sweep --seeds 300000..301000 --verify-determinism 5% --track {COSTS}");
     let mut rustdoc = cargo::command();
     rustdoc.env("RUSTDOCFLAGS", "--deny warnings");
-    let mut all_cases = cargo::command();
+    let mut all_cases = with_arguments(cargo::command(), NAMED_TESTS);
     all_cases.env("ALL_CASES", "1");
     vec![
         Step::new("all-cases", all_cases, SAMPLED_TESTS),
