@@ -51,7 +51,7 @@ enum Task {
     TextbookBugs(textbook_bugs::Arguments),
     /// Measure which bugs of released third-party libraries the default suite finds
     RealBugs(real_bugs::Arguments),
-    /// Measure speed with the profile-guided build
+    /// Measure the speed of the simulator, the checker and the engine
     Bench(Forwarded),
     /// Measure synod-kv, or check it under kills and upgrades
     BenchServer(Forwarded),

@@ -54,15 +54,6 @@ pub fn build() -> Result<PathBuf> {
     compile(&folder, &["synod", "xtask-sim"], &flags)
 }
 
-/// Returns whether the running program was built by [`build`].
-///
-/// # Errors
-/// The program's path is unknown.
-pub fn is_running_pgo_build() -> Result<bool> {
-    let program = std::env::current_exe()?;
-    Ok(program.components().any(|part| part.as_os_str() == FOLDER))
-}
-
 /// Builds `programs` with these compiler flags and returns their folder. Passes `--target`, because
 /// without it cargo also applies the flags to build scripts and macros.
 fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf> {

@@ -4,7 +4,7 @@
 //! `synod_sweep::bench`, those of the engine alone by [`engine`], and those of the linearizability
 //! checker by [`histories`].
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use synod_reports::measurement::Measurement;
@@ -16,7 +16,7 @@ use synod_sweep::settings::Settings;
 use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
 
 use anyhow::{Context, Error, Result, bail, ensure};
-use xtask::{pgo, subjects};
+use xtask::{cargo, pgo, subjects};
 
 mod baseline;
 mod engine;
@@ -41,6 +41,12 @@ pub struct Arguments {
     /// revision: release 0.1.0]
     #[arg(long, value_name = "REVISION", num_args = 0..=1, default_missing_value = baseline::RELEASE, conflicts_with = "subjects")]
     baseline: Option<String>,
+    /// Measure a plain release build, as `cargo install` makes it, instead of the profile-guided one
+    #[arg(long)]
+    no_pgo: bool,
+    /// Measure the running program, instead of building one
+    #[arg(long, hide = true)]
+    in_place: bool,
     /// The output format
     #[arg(long, value_enum, default_value_t)]
     format: output::Format,
@@ -52,7 +58,7 @@ pub struct Arguments {
     only: String,
     /// A folder of recorded histories with known verdicts, which are not part of this repository
     #[arg(long, env = "SYNOD_HISTORIES", value_name = "DIR")]
-    histories: Option<std::path::PathBuf>,
+    histories: Option<PathBuf>,
 }
 
 /// Measures and prints the figures.
@@ -60,8 +66,13 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.train {
         return measure(arguments, 1, &workload::TRAINING).map(drop);
     }
-    if !arguments.subjects && arguments.baseline.is_none() && !pgo::is_running_pgo_build()? {
-        return rerun_in_pgo_build();
+    if !arguments.subjects && arguments.baseline.is_none() && !arguments.in_place {
+        let program = if arguments.no_pgo {
+            build_release()?
+        } else {
+            pgo::build()?.join("xtask-sim")
+        };
+        return rerun_in(&program);
     }
     let times = arguments
         .times
@@ -105,11 +116,18 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Runs this command again in the profile-guided build, with the environment of a sweep worker.
-fn rerun_in_pgo_build() -> Result<()> {
-    let program = pgo::build()?.join("xtask-sim");
-    let status = Command::new(&program)
+/// Builds this program in the release profile, and returns its path.
+fn build_release() -> Result<PathBuf> {
+    eprintln!("making a release build");
+    let build = ["build", "--quiet", "--release", "--package", "xtask-sim"];
+    cargo::find_program(&cargo::build(cargo::command().args(build))?, "xtask-sim")
+}
+
+/// Runs this command again in `program`, with the environment of a sweep worker.
+fn rerun_in(program: &Path) -> Result<()> {
+    let status = Command::new(program)
         .args(std::env::args_os().skip(1))
+        .arg("--in-place")
         .envs([RETAIN_MEMORY_ENV])
         .status()
         .with_context(|| program.display().to_string())?;

@@ -39,7 +39,7 @@ enum Task {
     /// Visit every state of small, bounded models of the replicas
     #[command(alias = "worlds")]
     ModelCheck(model_check::Arguments),
-    /// Measure speed with the profile-guided build
+    /// Measure the speed of the simulator, the checker and the engine
     Bench(bench::Arguments),
     /// Measure one history (a child process of `bench`)
     #[command(hide = true)]
