@@ -538,6 +538,9 @@ mod tests {
             // A harness does not depend on these crates, and Cargo warns about an unused override.
             expected_packages.remove("synod-explore");
             expected_packages.remove("mlua-sys");
+            // A harness keeps Cargo's debug assertions, which are on for the user's engine crates.
+            expected.remove("debug-assertions");
+            expected_packages.retain(|_, it| table(it).keys().any(|key| key != "debug-assertions"));
             // The template's top level is for the user's crate, and `*` resets it for dependencies.
             let dependencies = table(&actual_packages.remove("*").expect("`*` exists"));
             assert_eq!(actual_packages, expected_packages, "profile.{name}.package");

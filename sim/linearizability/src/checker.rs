@@ -67,3 +67,7 @@ mod sort;
 pub(crate) mod tests;
 pub(crate) mod witness;
 pub(crate) mod zones;
+
+/// Whether assertions that a release build omits are checked. The unit tests are built without debug
+/// assertions, so `debug_assert!` would have no effect in them.
+const DEBUG_CHECKS: bool = cfg!(any(test, debug_assertions));

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use crate::checker::DEBUG_CHECKS;
 use crate::checker::budget::Budget;
 use crate::checker::check::{Report, check};
 use crate::history::operation::{Action, Call, Return, Text};
@@ -125,7 +126,10 @@ impl OnlineChecker {
         let Some(PendingOperation { call, time: called }) = self.open.remove(&process) else {
             panic!("process {process} returns without a call")
         };
-        debug_assert!(called <= time, "process {process} returns before its call");
+        assert!(
+            !DEBUG_CHECKS || called <= time,
+            "process {process} returns before its call"
+        );
         if time != NEVER {
             self.latest = self.latest.max(time);
         }

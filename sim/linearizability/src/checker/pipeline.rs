@@ -1,5 +1,6 @@
 //! Checks one register by trying the algorithms from cheapest to most expensive.
 
+use crate::checker::DEBUG_CHECKS;
 use crate::checker::breadth_first::SearchResult;
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
@@ -174,8 +175,8 @@ fn check_without_log(
     match by_zones {
         Zones::Order(order) => {
             let replayed = replay(&mut machine, &partition.steps, &order);
-            debug_assert!(
-                replayed.is_ok() || !partition.turns.is_empty(),
+            assert!(
+                !DEBUG_CHECKS || replayed.is_ok() || !partition.turns.is_empty(),
                 "the zone order must be a linearization unless it violates program order"
             );
             if replayed.is_ok() {
