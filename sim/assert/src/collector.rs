@@ -113,12 +113,14 @@ pub fn always_compiled_in(program: &[u8]) -> impl Iterator<Item = &str> {
 
 fn marked_names<'a>(program: &'a [u8], mark: &'static [u8]) -> impl Iterator<Item = &'a str> {
     let starts = program.split(|byte| *byte == 1);
-    starts.filter_map(move |rest| {
+    let names = starts.filter_map(|rest| {
         let name = rest.strip_prefix(mark)?.strip_prefix(&[2])?;
         let end = name.iter().position(u8::is_ascii_control)?;
         let name = str::from_utf8(&name[..end]).ok().filter(|_| name[end] == 3);
         name.filter(|name| !name.is_empty())
-    })
+    });
+    // A lazy iterator would be compiled with the caller's crate, which a dev build does not optimise.
+    Vec::from_iter(names).into_iter()
 }
 
 #[cfg(test)]
