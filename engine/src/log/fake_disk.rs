@@ -173,7 +173,7 @@ impl FakeDisk {
                     file.dropped.extend(dirty);
                     return Err(DiskError::Io);
                 }
-                file.durable.resize(file.visible.len(), 0);
+                resize(&mut file.durable, file.visible.len());
                 dirty.into_iter().for_each(|sector| file.persist(sector));
                 Ok(DiskOk::Done)
             }
@@ -236,7 +236,7 @@ impl FakeDisk {
     pub(crate) fn cut_power(&mut self, dice: &mut TestRng) {
         for file in &mut self.files {
             if dice.flip() {
-                file.durable.resize(file.visible.len(), 0);
+                resize(&mut file.durable, file.visible.len());
             }
             if self.block > 1 {
                 file.tear_blocks(self.block, dice);
@@ -305,7 +305,7 @@ impl File {
             return;
         }
         if self.visible.len() < offset + data.len() {
-            self.visible.resize(offset + data.len(), 0);
+            self.resize(offset + data.len());
         }
         self.visible[offset..offset + data.len()].copy_from_slice(data);
         self.dirty
@@ -313,7 +313,7 @@ impl File {
     }
 
     fn resize(&mut self, length: usize) {
-        self.visible.resize(length, 0);
+        resize(&mut self.visible, length);
     }
 
     /// Randomly zeroes the clean sectors that share a block with a dirty sector.
@@ -342,4 +342,10 @@ impl File {
             self.durable[start..end].copy_from_slice(&self.visible[start..end]);
         }
     }
+}
+
+/// Like [`Vec::resize`] with zeros, which writes one byte at a time in unoptimised tests.
+fn resize(bytes: &mut Vec<u8>, length: usize) {
+    bytes.truncate(length);
+    bytes.extend_from_slice(&vec![0; length - bytes.len()]);
 }

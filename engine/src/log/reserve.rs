@@ -169,7 +169,7 @@ impl Reserve {
                 DiskOp::Write {
                     file,
                     offset: self.held_bytes,
-                    data: std::iter::repeat_n(0, length as usize).collect(),
+                    data: vec![0; length as usize].into(),
                 }
             }
             Step::Sync => DiskOp::Sync(file),

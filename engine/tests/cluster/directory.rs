@@ -113,7 +113,10 @@ impl Directory {
         {
             return Err(DiskError::NoSpace);
         }
-        self.open(file)?.resize(length, 0);
+        // `Vec::resize` writes one byte at a time in unoptimised tests.
+        let bytes = self.open(file)?;
+        bytes.truncate(length);
+        bytes.extend_from_slice(&vec![0; growth]);
         Ok(())
     }
 }

@@ -17,6 +17,10 @@ use synod_sim::workload::{Simulated, Workload};
 
 use self::bank::{Bug, Customers, Modelled, Persistent};
 
+/// The allocator of a harness. With the system's, these tests take longer.
+#[global_allocator]
+static ALLOCATOR: synod_sim::Allocator = synod_sim::Allocator;
+
 fn settings_for(workload: impl Workload) -> Settings {
     Settings {
         subject: Some(Tested::name(&*Box::leak(Box::new(Simulated::new(
