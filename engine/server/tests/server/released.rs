@@ -8,6 +8,7 @@
 //! | `ring` | The founder of another cluster, killed after 300 increments had wrapped its ring. |
 //! | `*.inspect.json` | The release's output of `inspect`. |
 
+mod machine_version_2;
 mod version_3;
 
 use std::fs;
@@ -20,6 +21,8 @@ use crate::harness::{Server, free_port, resp, run};
 
 /// The addresses in the fixtures may be in use.
 const LISTEN: &str = "--listen 127.0.0.1:0";
+
+const NODES: [&str; 3] = ["r1", "r2", "r3"];
 
 fn copy_of_fixtures(release: &str) -> TempDir {
     let root = tempfile::tempdir().unwrap();
@@ -42,6 +45,33 @@ fn copy(from: &Path, to: &Path) {
             fs::copy(from, to).unwrap();
         }
     }
+}
+
+/// Copies the data directories of three founders, and gives those free ports.
+fn cluster_on_free_ports(release: &str) -> TempDir {
+    let (root, port) = (copy_of_fixtures(release), free_port());
+    let entries = fs::read_dir(root.path()).unwrap().map(Result::unwrap);
+    let manifests = entries.map(|it| it.path().join("host.toml"));
+    for file in manifests.filter(|it| it.exists()) {
+        let text = (0..3).fold(fs::read_to_string(&file).unwrap(), |text, index| {
+            text.replace(
+                &format!(":{}", 25_111 + index),
+                &format!(":{}", port + index),
+            )
+        });
+        fs::write(file, text).unwrap();
+    }
+    root
+}
+
+/// Starts a new cluster from the backup of `release`.
+fn restored(release: &str) -> (TempDir, Server) {
+    let root = copy_of_fixtures(release);
+    let (dir, port) = (root.path(), free_port());
+    run(dir, &format!("init --cluster new.toml 127.0.0.1:{port}"));
+    run(dir, "restore state.backup --dir new --cluster new.toml");
+    let node = Server::start(dir, "new", "");
+    (root, node)
 }
 
 /// Gives the founder in `file` a free port, so that no node connects to another program.
@@ -93,14 +123,7 @@ fn ring_serves_across_restarts() {
 
 #[test]
 fn backup_is_restored() {
-    let root = copy_of_fixtures("0.1.1");
-    let dir = root.path();
-    run(
-        dir,
-        &format!("init --cluster new.toml 127.0.0.1:{}", free_port()),
-    );
-    run(dir, "restore state.backup --dir new --cluster new.toml");
-    let server = Server::start(dir, "new", "");
+    let (_root, server) = restored("0.1.1");
     assert_eq!(
         resp(&server.report, "GET colour;EXISTS gone;INCR n"),
         "$5 green :1 :2"

@@ -7,29 +7,8 @@
 //! | `state.backup` | A backup from just before `lock` was set. |
 //! | `*.inspect.json` | The release's output of `inspect`. |
 
-use std::fs;
-
-use tempfile::TempDir;
-
-use super::{assert_inspected_alike, copy_of_fixtures};
-use crate::harness::{Server, eventually, free_port, resp, run};
-
-const NODES: [&str; 3] = ["r1", "r2", "r3"];
-
-fn cluster_on_free_ports() -> TempDir {
-    let (root, port) = (copy_of_fixtures("0.1.2"), free_port());
-    for node in NODES.into_iter().chain(["r3-old-copy"]) {
-        let file = root.path().join(node).join("host.toml");
-        let text = (0..3).fold(fs::read_to_string(&file).unwrap(), |text, index| {
-            text.replace(
-                &format!(":{}", 25_111 + index),
-                &format!(":{}", port + index),
-            )
-        });
-        fs::write(file, text).unwrap();
-    }
-    root
-}
+use super::{NODES, assert_inspected_alike, cluster_on_free_ports, restored};
+use crate::harness::{Server, eventually, resp};
 
 fn assert_has_released_state(node: &Server) {
     eventually("the lock expires", || {
@@ -61,7 +40,7 @@ fn logs_replay_to_the_released_state() {
 
 #[test]
 fn cluster_serves_across_restarts() {
-    let root = cluster_on_free_ports();
+    let root = cluster_on_free_ports("0.1.2");
     for reply in [":8", ":9"] {
         let nodes = NODES.map(|node| Server::start(root.path(), node, ""));
         nodes.iter().for_each(assert_has_released_state);
@@ -71,7 +50,7 @@ fn cluster_serves_across_restarts() {
 
 #[test]
 fn stored_boot_records_refuse_an_old_copy() {
-    let root = cluster_on_free_ports();
+    let root = cluster_on_free_ports("0.1.2");
     let mut copy = Server::start(root.path(), "r3-old-copy", "");
     let _peer = Server::start(root.path(), "r1", "");
     let error = copy.wait_for_error();
@@ -80,9 +59,6 @@ fn stored_boot_records_refuse_an_old_copy() {
 
 #[test]
 fn backup_is_restored_with_its_scripts_and_times_to_live() {
-    let root = copy_of_fixtures("0.1.2");
-    let (dir, port) = (root.path(), free_port());
-    run(dir, &format!("init --cluster new.toml 127.0.0.1:{port}"));
-    run(dir, "restore state.backup --dir new --cluster new.toml");
-    assert_has_released_state(&Server::start(dir, "new", ""));
+    let (_root, node) = restored("0.1.2");
+    assert_has_released_state(&node);
 }

@@ -1,0 +1,71 @@
+//! The server files of release 0.1.3, and the results of its sweep of a server, still open.
+//!
+//! | fixture | origin |
+//! |---|---|
+//! | `server-files` | Those of `sim/subjects`, and the one that `new-harness --server-file` wrote. |
+//! | `server-files.txt` | The arguments with which the release started the first program of each. |
+//! | `server` | A server that keeps nothing across a restart, and a sweep of it without the HTML files. |
+
+#![cfg(target_arch = "x86_64")]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use super::{assert_contains, fixtures_of, json, output, read};
+use crate::run_binary::{assert_rejected, folder, run, run_with};
+
+const PROGRAMS: &str =
+    "etcd etcdctl java my-server nats-server python3 synod-kv synod-kv-released valkey-server";
+
+#[test]
+fn server_files_start_their_programs_as_the_release_did() {
+    let (files, stubs) = (fixtures_of("0.1.3", "server-files"), folder());
+    for program in PROGRAMS.split(' ').map(|it| stubs.path().join(it)) {
+        fs::write(&program, "#!/bin/sh\necho \"started with $*\" >&2; exit 3").unwrap();
+        fs::set_permissions(program, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    let path = format!("{}:/usr/bin:/bin", stubs.path().display());
+    let expected = read(files.with_extension("txt"));
+    assert_eq!(
+        expected.lines().count(),
+        fs::read_dir(&files).unwrap().count()
+    );
+    for (file, started) in expected.lines().map(|it| it.split_once(": ").unwrap()) {
+        let result = run_with(&files, &["--server", file, "sweep"], &[("PATH", &path)]);
+        let folder = files.canonicalize().unwrap().display().to_string();
+        assert_rejected(
+            &result,
+            2,
+            &[&(started.replace("{folder}", &folder) + "\n")],
+        );
+        assert!(!result.stderr.contains("warning"), "{}", result.stderr);
+    }
+}
+
+#[test]
+fn reproducers_of_a_server_fail_their_check() {
+    for name in ["repro", "shrunk"] {
+        let file = format!("results/failures/linearizability-8b71507e/{name}.toml");
+        let command = format!("--server server.toml replay {file} --format json");
+        let replay = output(run(&fixtures_of("0.1.3", "server"), &command), 1);
+        assert_eq!(json(&replay)["check"], "linearizability", "{name}");
+    }
+}
+
+#[test]
+fn result_folder_of_a_server_is_merged_and_triaged() {
+    let (server, temp) = (fixtures_of("0.1.3", "server"), folder());
+    let merged = temp.path().join("merged");
+    let command = ["merge", "results", "--out", merged.to_str().unwrap()];
+    output(run_with(&server, &command, &[]), 1);
+    let now = json(&read(merged.join("summary.json")));
+    let released = json(&read(server.join("results/summary.json")));
+    for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
+        assert_contains(&now[key], &released[key], key);
+    }
+    let issue = output(run(&server, "triage results"), 0);
+    assert!(
+        issue.contains("synod-fingerprint: linearizability-8b71507e"),
+        "{issue}"
+    );
+}
