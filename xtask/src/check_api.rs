@@ -1,7 +1,7 @@
 //! `check-api`: compares the public Rust API of the working tree with that of a release.
 //!
 //! Most released paths are hidden re-exports from other crates, so the check reads the rustdoc JSON
-//! of all libraries together, hidden items included. One toolchain documents both trees, so that a
+//! of all libraries together, hidden items included and `internal` modules left out. One toolchain documents both trees, so that a
 //! new version of Rust cannot cause a difference.
 
 use std::collections::BTreeSet;
@@ -25,8 +25,8 @@ use rustdoc::Libraries;
 use shape::Shape;
 use signature::Signatures;
 
-/// The commit of the latest release, 0.1.2. It has the API of all earlier ones.
-const LATEST_RELEASE: &str = "ef4abb9b";
+/// The commit of the latest release, 0.1.3. It has the API of all earlier ones.
+const LATEST_RELEASE: &str = "5e045953";
 
 /// The arguments of `check-api`.
 #[derive(clap::Args)]

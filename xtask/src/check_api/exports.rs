@@ -1,4 +1,4 @@
-//! Lists every path by which another crate can name an item.
+//! Lists every path by which another crate can name an item, except through an `internal` module.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +38,9 @@ pub fn public_paths(libraries: &Libraries) -> Exports<'_> {
         .map(|root| (root.name().to_owned(), root, Vec::new()));
     let mut pending: Vec<_> = roots.collect();
     while let Some((path, item, mut parents)) = pending.pop() {
+        if item.kind() == "module" && path.ends_with("::internal") {
+            continue;
+        }
         // A module may re-export one of its parents.
         if item.kind() == "module" && !parents.contains(&item.id) {
             parents.push(item.id);

@@ -7,6 +7,12 @@ use crate::workspace::write;
 /// A module's released source, its current source, and the break that must be reported, if any.
 const CASES: &[(&str, &str, Option<&str>)] = &[
     ("#[doc(hidden)] pub fn f() {}", "", Some("f: removed")),
+    ("pub mod internal { pub fn f() {} }", "", None),
+    (
+        "pub mod internal { pub fn f() {} } pub use internal::f;",
+        "pub mod internal { pub fn f() {} }",
+        Some("f: removed"),
+    ),
     (
         "pub fn f(_: u8) {}",
         "pub fn f(_: u16) {}",
