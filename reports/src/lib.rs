@@ -52,6 +52,8 @@ pub mod fingerprint;
 mod gaps;
 pub mod github;
 pub mod hunt;
+#[doc(hidden)]
+pub mod internal;
 pub mod interval;
 pub mod junit;
 pub mod known;

@@ -6,6 +6,7 @@ use serde::Serialize;
 use crate::aliases::{CHECKS, SCENARIOS};
 use crate::correlation::FailureCorrelations;
 use crate::fingerprint::{untagged, without_fork};
+use crate::internal::command;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
 };
@@ -78,6 +79,18 @@ pub fn issue(
     shrunk: Option<&str>,
     sweep: &SweepDescription<'_>,
 ) -> Issue {
+    let program = command::installed().unwrap_or(command::BUILT_IN);
+    draft(program, failure, preceded, shrunk, sweep)
+}
+
+/// Drafts an issue whose commands start with `program`.
+pub(crate) fn draft(
+    program: &str,
+    failure: &Failure,
+    preceded: Option<&FailureCorrelations>,
+    shrunk: Option<&str>,
+    sweep: &SweepDescription<'_>,
+) -> Issue {
     let Failure {
         fingerprint,
         class,
@@ -122,7 +135,7 @@ pub fn issue(
             ));
         }
     };
-    let command = format!("synod replay {scenario} --seed {seed}{}", sweep.options);
+    let command = format!("{program} replay {scenario} --seed {seed}{}", sweep.options);
     let (build, command) = (phrase(sweep.build), fenced_block("sh", &command));
     add_whole(
         format!("\nWith {build}:\n\n{command}"),
@@ -131,8 +144,10 @@ pub fn issue(
     );
     if let Some(shrunk) = shrunk {
         let section = format!(
-            "\nThis is the smallest reproducer found. Save it as `shrunk.toml`, then run `synod replay \
-             shrunk.toml` and `synod explain shrunk.toml`:\n\n{}",
+            "\nThis is the smallest reproducer found. Save it as `shrunk.toml`, then run {} and \
+             {}:\n\n{}",
+            code_span(&format!("{program} replay shrunk.toml")),
+            code_span(&format!("{program} explain shrunk.toml")),
             fenced_block("toml", shrunk)
         );
         add_whole(section, "smallest reproducer", "shrunk.toml");

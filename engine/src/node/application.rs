@@ -18,6 +18,14 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.replica.as_ref().map(|replica| replica.status(now))
     }
 
+    /// Returns whether the node has won an election and has not stepped down since. Another node
+    /// may already have replaced it, so this must not guard a read or a write.
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        let replica = self.replica.as_ref();
+        replica.is_some_and(|replica| replica.core.leads().is_some())
+    }
+
     /// Returns the redundant copies that this boot found missing or corrupt.
     #[must_use]
     pub fn redundancy_losses(&self) -> &[RedundancyLoss] {

@@ -242,6 +242,15 @@ pub trait Process {
         false
     }
 
+    /// Returns whether the replica considers itself the leader, or `None` to leave that to its
+    /// messages, which show only after an election timeout that a leader has silently stepped down.
+    ///
+    /// The simulator calls this between steps, while a script expects `leader` or `no-leader`. The
+    /// result steers the run, so it must not depend on the [`ProbeLevel`].
+    fn is_leader(&self) -> Option<bool> {
+        None
+    }
+
     /// Returns the replica's identity and configuration, or `None` during its recovery.
     ///
     /// An engine that [reconfigures](Subject::reconfigures) or has several

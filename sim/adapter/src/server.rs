@@ -22,6 +22,16 @@ pub trait NativeServer: Sync {
     /// on the disk, and a directory without one.
     fn paths_of(&self, names: &[FileName]) -> Vec<(String, Option<FileName>)>;
 
+    /// Returns the server's own name, without a directory, for the file that is `name` on the disk.
+    fn real_name(&self, _name: FileName) -> Option<String> {
+        None
+    }
+
+    /// Returns the entry of `tolerates` that covers the kind of fault `fault`.
+    fn class_of(&self, _fault: &str) -> Option<String> {
+        None
+    }
+
     /// Removes the reason why the runner has given up a run, whose verdict then means nothing.
     fn take_error(&self) -> Option<String>;
 

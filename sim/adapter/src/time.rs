@@ -65,9 +65,15 @@ impl Add for Span {
 }
 
 impl fmt::Display for Span {
-    /// Writes the shortest exact form with one unit: `150ms`, `1500us`, `7ns`, `2s`.
+    /// Writes the shortest exact form with one unit: `150ms`, `1500us`, `7ns`, `2s`. The
+    /// alternate form `{:#}` is for a measured time: it keeps only the first three or more digits.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
+        let unit = match self.0 {
+            100_000_000.. if f.alternate() => 1_000_000,
+            100_000.. if f.alternate() => 1_000,
+            _ => 1,
+        };
+        match self.0 / unit * unit {
             0 => f.write_str("0s"),
             ns if ns % 1_000_000_000 == 0 => write!(f, "{}s", ns / 1_000_000_000),
             ns if ns % 1_000_000 == 0 => write!(f, "{}ms", ns / 1_000_000),

@@ -325,6 +325,10 @@ impl Process for Replica {
     fn bug(&self) -> (u64, u64) {
         self.engine.bug()
     }
+
+    fn is_leader(&self) -> Option<bool> {
+        self.engine.is_leader()
+    }
 }
 
 impl FrontEnd {

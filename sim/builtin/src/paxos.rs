@@ -497,6 +497,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
         divergence::has_diverged(&self.node)
     }
 
+    fn is_leader(&self) -> Option<bool> {
+        Some(self.node.is_leader())
+    }
+
     fn membership(&self) -> Option<MemberStatus> {
         operator::status(&self.node)
     }

@@ -24,7 +24,9 @@ use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_docu
 use crate::replay::replay_run;
 use crate::run_selector::{RunSelector, flags_for};
 use crate::scenario_warnings::load_and_warn;
-use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr};
+use crate::terminal::{
+    self, CommandError, fail, invocation, print, print_stderr, program_of_sweep,
+};
 
 /// Arguments of `diff`.
 #[derive(Args, Clone, Debug)]
@@ -301,7 +303,7 @@ fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String,
             Side::Folder(path) => {
                 print_stderr(&format!(
                     "To see where they diverge, run `{} replay {}{} -v` with each build",
-                    invocation(),
+                    program_of_sweep(&path).unwrap_or_else(invocation),
                     which.to_arguments(&RunOptions::default()),
                     flags_for(&result_folder::read_info(&path)?.settings)
                 ));

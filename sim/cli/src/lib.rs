@@ -230,10 +230,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         return terminal::fail(exit::USAGE, message);
     }
     terminal::init(&cli.global);
+    let is_harness = !catalog::external().is_empty();
     let exec = ExecOptions::from_arg_matches(&matches).map_err(terminal::CommandError::usage);
     if let Err(error) = exec.and_then(|exec| exec.install(&cli.command)) {
         return error.report();
     }
+    terminal::install_command(is_harness);
     exec::warn_if_unused(&cli.command, &matches);
     interrupt::allow_exit("The output is incomplete.");
     let status = match cli.command {

@@ -30,6 +30,10 @@ pub(crate) fn install(
 ) -> Result<(), CommandError> {
     let server = synod_native::Server::load(file, spin_limit).map_err(CommandError::usage)?;
     if needs_trial {
+        server
+            .warnings()
+            .iter()
+            .for_each(|it| crate::terminal::warn(it));
         server.check_start().map_err(CommandError::usage)?;
     }
     server.install().map_err(CommandError::usage)

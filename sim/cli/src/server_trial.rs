@@ -6,12 +6,16 @@ use synod_check::checkers::filter::{CheckFilter, EXPECTATION, UNEXPLAINED_HALT};
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::untagged;
+use synod_reports::record::Verdict;
 use synod_scenario::default_suite::SERVER_TRIAL;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::{embedded, load};
 use synod_sweep::applicability::fit;
+use synod_sweep::job::execute_in_detail;
+use synod_sweep::scenario_source;
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
-use crate::failure_summary::section;
+use crate::failure_summary::{failure_summary, section};
 use crate::terminal::{CommandError, invocation, warn};
 
 /// Returns a script that uses the server's admin commands and its lock, if it has any.
@@ -26,15 +30,20 @@ fn further_steps(subject: &dyn Subject) -> Option<String> {
         "replace = 'r2'",
         "expect = { voters = 'all', within = '30s' }",
     ];
+    // A command needs a leader, and the heal at the end of the script must not cut it short.
+    let (started, ended) = (
+        "expect = { operations = 1, within = '30s' }",
+        "sleep = '5s'",
+    );
     let parts: [(bool, &[&str]); 4] = [
         (has_locks, &["at = '1s'\nlock.ttl = '100ms'"; 4]),
         (
             subject.snapshots_when_asked(),
-            &["at = '2s'\nsnapshot = 'r1'"],
+            &[started, "at = '2s'\nsnapshot = 'r1'", ended],
         ),
         (
             subject.transfers_leadership() && has_three,
-            &["at = '2s'\ntransfer = 'follower'"],
+            &[started, "at = '2s'\ntransfer = 'follower'", ended],
         ),
         (subject.reconfigures() && has_three, &changes),
     ];
@@ -57,28 +66,29 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let observe = |text: &str| {
         let mut scenario = load::parse(name, text, &[], &names()).map_err(CommandError::harness)?;
         fit(&mut scenario, subject);
-        let jury =
-            CheckFilter::only(["linearizability", "progress", UNEXPLAINED_HALT, EXPECTATION]);
         let (spec, mut failure) = (
             RunSpec {
-                jury,
+                jury: checks(),
                 ..RunSpec::new(draw(&scenario, 0))
             },
             None,
         );
-        let trial = server.observe_trial(&mut || failure = run(&spec).record.message);
+        let trial = server.observe_trial(&mut || {
+            let record = run(&spec).record;
+            failure = record.message.map(|message| (record.verdict, message));
+        });
         server.take_error().map_or(Ok((trial, failure)), |error| {
             Err(CommandError::usage(error))
         })
     };
     let (mut trial, failure) = observe(text)?;
-    let Some(failure) = failure else {
+    let Some((verdict, failure)) = failure else {
         let mut failure = None;
         if let Some(steps) = further_steps(subject) {
             (trial, failure) = observe(&format!("{text}[end]\ntime = '120s'\n{steps}"))?;
         }
         trial.warnings.iter().for_each(|it| warn(it));
-        if let Some(failure) = failure {
+        if let Some((_, failure)) = failure {
             let message = format!(
                 "Synod's trial of the admin commands fails without faults: {}",
                 untagged(&failure)
@@ -90,13 +100,49 @@ pub(crate) fn check() -> Result<(), CommandError> {
         }
         return Ok(());
     };
+    let (synod, name) = (invocation(), subject.name());
+    let replay = format!("{synod} replay {SERVER_TRIAL} --seed 0");
+    let (finding, evidence, causes) = match verdict {
+        Verdict::Safety => (
+            "returns a wrong result",
+            violation(&replay),
+            "Either the server has a bug, or its server file is wrong: a read must be linearizable, \
+             and the patterns must classify each reply correctly.",
+        ),
+        _ => (
+            "fails",
+            None,
+            "Its server file is probably wrong, but the server may also have a bug.",
+        ),
+    };
+    let evidence =
+        evidence.unwrap_or_else(|| section("The first requests and replies", &trial.exchanges));
     Err(CommandError::usage(format!(
-        "`{}` fails with one client and no faults, so its server file is probably wrong: {}\n{}\n\
-         Show the run with: {synod} replay {SERVER_TRIAL} --seed 0\n\
+        "`{name}` {finding} with one client and no faults: {}\n{evidence}\n{causes}\n\
+         Show the run with: {replay}\n\
          Sweep anyway with: {synod} sweep servers/swarm",
-        subject.name(),
         untagged(&failure),
-        section("The first requests and replies", &trial.exchanges),
-        synod = invocation()
     )))
+}
+
+fn checks() -> CheckFilter {
+    CheckFilter::only(["linearizability", "progress", UNEXPLAINED_HALT, EXPECTATION])
+}
+
+/// Returns the failure summary of the trial, unless another library replaces its scenario.
+fn violation(replay: &str) -> Option<String> {
+    let settings = Settings {
+        scenarios: vec![SERVER_TRIAL.to_owned()],
+        only: checks(),
+        ..Settings::default()
+    };
+    let job = Job {
+        number: 0,
+        target: Target::Scenario(SERVER_TRIAL.to_owned(), 0),
+        keep: Artifacts::Story,
+    };
+    let mut source = scenario_source::open(&settings).ok()?;
+    let run = execute_in_detail(source.as_mut(), &settings, &job, &mut |_| ()).ok()?;
+    let is_same = run.report.line.record.verdict == Verdict::Safety;
+    is_same.then(|| failure_summary(&run.report, &run.trace, None, replay))
 }

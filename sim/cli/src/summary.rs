@@ -27,7 +27,7 @@ use synod_sweep::shrink_failures::ShrinkOutcome;
 use crate::options::GlobalOptions;
 use crate::run_selector::flags_for;
 use crate::terminal::{
-    CommandError, invocation, print, print_stderr, shell_quote, workflow_command,
+    CommandError, invocation, print, print_stderr, program_of_sweep, shell_quote, workflow_command,
 };
 
 /// The number of never-combined fault pairs that `-v` lists. `index.html` shows all of them.
@@ -110,7 +110,7 @@ pub fn replay_commands(info: &RunInfo, path: &Path) -> ReplayCommand {
     let once = info.once.iter().map(|(name, _)| name);
     let scenarios = info.scenarios.iter().chain(once);
     ReplayCommand {
-        program: invocation(),
+        program: program_of_sweep(path).unwrap_or_else(invocation),
         folder: shell_quote(&path.to_string_lossy()),
         scenarios: scenarios
             .map(|name| (name.clone(), shell_quote(&info.settings.argument_for(name))))
@@ -139,6 +139,7 @@ pub fn print_reproduce_commands(
     path: &Path,
 ) {
     let again = replay_commands(info, path);
+    let program = &again.program;
     let shrunk = shrunk.iter().map(Option::as_ref).chain(repeat(None));
     for (failure, shrunk) in failures.iter().zip(shrunk) {
         if failure.check == EXPECTED_FAILURE || info.is_known(failure) {
@@ -149,22 +150,20 @@ pub fn print_reproduce_commands(
             None => again.run(failure),
         };
         print_stderr(&format!("{}:", failure.fingerprint));
-        print_stderr(&format!("Reproduce with: {} replay {replay}", invocation()));
+        print_stderr(&format!("Reproduce with: {program} replay {replay}"));
         let failure_folder = failure_folder(path, &failure.fingerprint);
         let file = failure_folder.join(SHRUNK_FILE);
         match shrunk {
             Some(Ok(smaller)) => {
                 print_stderr(&format!(
-                    "Shrunk to {}: {} replay {}",
+                    "Shrunk to {}: {program} replay {}",
                     describe_entries(&smaller.file),
-                    invocation(),
                     shell_quote(&file.to_string_lossy())
                 ));
             }
             Some(Err(reason)) => print_stderr(&format!("Not shrunk: {reason}")),
             None if file.is_file() => print_stderr(&format!(
-                "Shrunk: {} replay {}",
-                invocation(),
+                "Shrunk: {program} replay {}",
                 shell_quote(&file.to_string_lossy())
             )),
             None => {}
@@ -179,7 +178,7 @@ pub fn print_reproduce_commands(
             None => file.is_file(),
         };
         if failure.class != Verdict::Lost.name() && !is_smallest {
-            print_stderr(&format!("Shrink with: {} shrink {replay}", invocation()));
+            print_stderr(&format!("Shrink with: {program} shrink {replay}"));
         }
     }
 }

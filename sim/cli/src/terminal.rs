@@ -8,7 +8,9 @@ use std::sync::{Arc, LazyLock};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::trace::log_capture::LogCapture;
+use synod_reports::internal::command;
 use synod_sweep::github_log::escape_workflow_commands;
+use synod_sweep::internal::{engine_of_reproducers, recorded_program};
 use synod_sweep::pool::HarnessError;
 use synod_sweep::scenario_source::SourceError;
 use tracing_subscriber::filter::filter_fn;
@@ -233,9 +235,42 @@ pub(crate) fn progress_line(global: &GlobalOptions, line: &str) {
 /// resolves to it through `PATH`, and otherwise the program's path.
 #[must_use]
 pub fn invocation() -> String {
+    with_engine(program_invocation())
+}
+
+fn with_engine(program: String) -> String {
     let exec = crate::exec::arguments().into_iter();
-    exec.fold(program_invocation(), |line, word| {
+    exec.fold(program, |line, word| {
         format!("{line} {}", shell_quote(&word))
+    })
+}
+
+/// Makes the commands in reports test this process's engine, unless that is built in. `is_harness`
+/// says whether the engine is linked into this program.
+pub(crate) fn install_command(is_harness: bool) {
+    let program = match is_harness {
+        true => invocation(),
+        false => with_engine(command::BUILT_IN.to_owned()),
+    };
+    if program != command::BUILT_IN {
+        let folder = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
+        command::install(program, shell_quote(&folder.to_string_lossy()));
+    }
+}
+
+/// Returns the shell words that start Synod with the engine of the sweep in `folder`, if this
+/// process was not started with an engine and that of the sweep is not built in.
+pub(crate) fn program_of_sweep(folder: &Path) -> Option<String> {
+    if command::installed().is_some() {
+        return None;
+    }
+    recorded_program(folder).or_else(|| {
+        let (option, value) = engine_of_reproducers(folder)?;
+        Some(format!(
+            "{} --{option} {}",
+            command::BUILT_IN,
+            shell_quote(&value)
+        ))
     })
 }
 

@@ -9,6 +9,7 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
 use synod_reports::aliases::{CHECKS, SCENARIOS, run_name};
 use synod_reports::fingerprint::untagged;
+use synod_reports::internal::command;
 use synod_sweep::github_log::escape_workflow_commands;
 use synod_sweep::job::{DetailedReport, execute_in_detail};
 use synod_sweep::scenario_source::SelectedScenarios;
@@ -217,16 +218,19 @@ fn replay_shrunk(path: &Path, reproducer: &str) -> Result<String, CommandError> 
     let first = runner.selection.once.first().cloned();
     let (scenario, seed) = first.ok_or_else(|| CommandError::usage("no reproducer".to_owned()))?;
     let run = runner.run(Target::Scenario(scenario, seed), Artifacts::Story)?;
-    let text = failure_text(&run, &format!("synod replay {}", shell_quote(&name)));
+    let text = failure_text(
+        &run,
+        &command::with(&format!("replay {}", shell_quote(&name))),
+    );
     Ok(format!("{text}\nThe shrunk reproducer:\n{reproducer}"))
 }
 
 fn replay_of_seed(scenario: &str, run: &DetailedReport, settings: &Settings) -> String {
     let (seed, flags) = (run.report.line.record.seed, flags_for(settings));
-    format!(
-        "synod replay {} --seed {seed}{flags}",
+    command::with(&format!(
+        "replay {} --seed {seed}{flags}",
         shell_quote(scenario)
-    )
+    ))
 }
 
 /// Returns the verdict and the failure summary of `run`, which the command `again` repeats.

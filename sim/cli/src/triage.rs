@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use synod_reports::correlation::CorrelationTally;
+use synod_reports::internal::{command, issue};
 use synod_reports::summary::{Failure, ResourceUsage};
 use synod_reports::tally::Tally;
-use synod_reports::triage::{Issue, SweepDescription, issue};
+use synod_reports::triage::{Issue, SweepDescription};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{
     self, SHRUNK_FILE, failure_folder, read_info, stored_fingerprint,
@@ -17,7 +18,7 @@ use synod_sweep::results::results;
 use crate::exit;
 use crate::options::{Format, json_document};
 use crate::run_selector::flags_for;
-use crate::terminal::{CommandError, print, shell_quote};
+use crate::terminal::{CommandError, print, program_of_sweep, shell_quote};
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -107,6 +108,11 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
         build: &build,
         options: &flags_for(&info.settings),
     };
+    let program = program_of_sweep(folder);
+    let program = program
+        .as_deref()
+        .or(command::installed())
+        .unwrap_or(command::BUILT_IN);
     let failures = summary.failures.iter();
     let found = failures.filter(|failure| !info.is_known(failure));
     Ok(found
@@ -121,7 +127,7 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
                 scenario: shell_quote(&info.settings.argument_for(&failure.scenario)),
                 ..failure.clone()
             };
-            issue(&failure, preceded, shrunk.as_deref(), &sweep)
+            issue(program, &failure, preceded, shrunk.as_deref(), &sweep)
         })
         .collect())
 }

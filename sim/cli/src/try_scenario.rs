@@ -19,7 +19,7 @@ use synod_sweep::source::{self, Selection};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
-use crate::run_selector::ambiguous_scenario_message;
+use crate::run_selector::{ambiguous_scenario_message, flags_for};
 use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, invocation, print, shell_quote, warn};
 use crate::units;
@@ -138,7 +138,7 @@ fn try_run(arguments: &TryArgs, global: &GlobalOptions) -> Result<u8, CommandErr
         ));
     }
     let is_interrupted = halt.load(std::sync::atomic::Ordering::Relaxed);
-    Ok(status(&all, is_interrupted, arguments))
+    Ok(status(&all, is_interrupted, arguments, &plan.settings))
 }
 
 fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, CommandError> {
@@ -218,16 +218,17 @@ fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, Command
     Ok(words.to_vec())
 }
 
-fn status(all: &Evaluation, halted: bool, arguments: &TryArgs) -> u8 {
+fn status(all: &Evaluation, halted: bool, arguments: &TryArgs, settings: &Settings) -> u8 {
     let (ineffective, unreached) = (all.ineffective_faults(), all.unreached_milestones());
     if let Some(failed) = all.failed.first() {
         let message = format!(
-            "{} of {} failed: inspect the first with `{} replay {} --seed {} -v`",
+            "{} of {} failed: inspect the first with `{} replay {} --seed {}{} -v`",
             all.failed.len(),
             count(all.runs, "run"),
             invocation(),
             shell_quote(&arguments.scenario),
-            failed.seed
+            failed.seed,
+            flags_for(settings)
         );
         fail(exit::FAILED, &message)
     } else if halted {

@@ -67,6 +67,7 @@ pub mod event_queue;
 mod fault_counts;
 mod faults;
 pub(crate) mod fencing_audit;
+mod file_selector;
 pub(crate) mod injected_faults;
 mod inspector;
 mod instrumentation;

@@ -10,7 +10,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::ServerLog;
 use crate::trial;
 
-/// The time for a command whose outcome nothing awaits, in maximum election timeouts.
+/// The time for a command that nothing waits for, in maximum election timeouts.
 const TIMEOUT_ELECTIONS: u64 = 8;
 /// Beyond this many running commands, such a command is dropped.
 const RUNNING_MAX: usize = 4;
@@ -20,7 +20,7 @@ struct RunningCommand {
     process: ProcessId,
     /// On the kernel's clock.
     deadline: u64,
-    task: Option<Task>,
+    task: Task,
     log: ServerLog,
 }
 
@@ -36,7 +36,8 @@ fn note(text: impl std::fmt::Display) -> Output {
 }
 
 impl AdminCommands {
-    /// Starts `command` on the machine of `local`. With a `timeout`, it is a [`Task`].
+    /// Starts `command` on the machine of `local`. Without a `timeout`, nothing waits for it or
+    /// repeats it.
     pub fn start(
         &mut self,
         kernel: &mut Kernel,
@@ -44,13 +45,15 @@ impl AdminCommands {
         (command, timeout): (AdminCommand, Option<Span>),
         out: &mut Vec<Output>,
     ) -> Result<(), RunnerError> {
-        let task = timeout.map(|it| Task::Admin(command, it));
+        let default = Span(local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS);
+        let task = Task::Admin(command, timeout.unwrap_or(default));
         let (key, Some(template)) = local.file.operator.of(command) else {
             // A server without `raise-version` raises its version by itself.
-            self.finished.extend(task.map(|it| (it, TaskOutcome::Done)));
+            self.finished.push((task, TaskOutcome::Done));
             return Ok(());
         };
-        if task.is_none() && self.running.len() >= RUNNING_MAX {
+        if timeout.is_none() && self.running.len() >= RUNNING_MAX {
+            self.finished.push((task, TaskOutcome::Refused));
             return Ok(());
         }
         let target = Placeholders {
@@ -63,11 +66,7 @@ impl AdminCommands {
             Some(node) => note(format_args!("runs `{key}` for {node}")),
             None => note(format_args!("runs `{key}`")),
         });
-        let timeout = timeout.map_or(
-            local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS,
-            |it| it.0,
-        );
-        let deadline = kernel.now() + timeout * local.clock_speed();
+        let deadline = kernel.now() + timeout.unwrap_or(default).0 * local.clock_speed();
         self.running.push(RunningCommand {
             key,
             process,
@@ -121,7 +120,7 @@ impl AdminCommands {
                 trial::note_failed_command(key, format!("{end}:\n{}", log.excerpt()));
                 TaskOutcome::Unknown
             };
-            self.finished.extend(task.map(|it| (it, outcome)));
+            self.finished.push((task, outcome));
         }
         Ok(has_news)
     }

@@ -98,6 +98,15 @@ impl Process for Replica {
         }
     }
 
+    fn is_leader(&self) -> Option<bool> {
+        let patterns = self.server.file.leader.as_ref()?;
+        match self.machine.as_ref()?.role {
+            // Without that pattern, the server may have stepped down since.
+            Role::Leader(_) => patterns.follows.as_ref().map(|_| true),
+            Role::Candidate(_) | Role::Follower => Some(false),
+        }
+    }
+
     fn fork(&self) -> Option<Box<dyn Process>> {
         None
     }

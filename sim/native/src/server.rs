@@ -19,6 +19,7 @@ use synod_adapter::{
     catalog,
 };
 use synod_external::Engine;
+use synod_scenario::internal::warning;
 use synod_scenario::problem::{LoadError, Source};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
@@ -63,6 +64,7 @@ pub(crate) struct Definition {
     path: String,
     folder: PathBuf,
     options: Vec<SubjectOption>,
+    warnings: Vec<String>,
     /// The program in `client.model`.
     model: Option<Engine>,
     /// A program of the old version that is not installed.
@@ -204,13 +206,17 @@ impl Server {
         .concat();
         let options = file.options.iter().map(|(name, values)| SubjectOption {
             name,
-            values: Vec::leak(values.iter().map(String::as_str).collect()),
+            values: Vec::leak(values.iter().map(|it| it.0.as_str()).collect()),
             doc: "An option of the server file.",
         });
         Ok(Self(Box::leak(Box::new(Definition {
             file,
             spin_limit,
             initial_files: Mutex::default(),
+            warnings: server_file::ignored_values(text)
+                .into_iter()
+                .map(|it| warning(Source::new(&shown, text), it).to_string())
+                .collect(),
             path: shown,
             folder: folder.clone(),
             options: options.collect(),
@@ -226,6 +232,12 @@ impl Server {
             identity: xxh3_64(inputs.as_bytes()),
             error: Mutex::default(),
         }))))
+    }
+
+    /// Returns a line for each part of the server file that is ignored.
+    #[must_use]
+    pub fn warnings(&self) -> &[String] {
+        &self.0.warnings
     }
 
     /// Starts one replica without faults, so that a mistake in the server file is not taken for a bug.
@@ -273,6 +285,17 @@ impl NativeServer for Definition {
 
     fn paths_of(&self, names: &[FileName]) -> Vec<(String, Option<FileName>)> {
         mount::paths_of(names)
+    }
+
+    fn real_name(&self, name: FileName) -> Option<String> {
+        mount::real_name(name)
+    }
+
+    fn class_of(&self, fault: &str) -> Option<String> {
+        toml::Value::try_from(FaultClass::of(fault)?)
+            .ok()?
+            .try_into()
+            .ok()
     }
 
     fn take_error(&self) -> Option<String> {

@@ -5,19 +5,20 @@ pub mod placeholders;
 #[cfg(test)]
 mod tests;
 mod validate;
+pub mod words;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use regex_lite::Regex;
-use serde::{Deserialize, Deserializer, de};
+use serde::{Deserialize, Deserializer, Serialize, de};
 use synod_adapter::Action;
 use synod_adapter::server::LockAction;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
 use self::operator::OperatorCommands;
-pub(crate) use self::validate::parse;
+pub(crate) use self::validate::{ignored_values, parse};
 
 /// A value with its place in the file.
 #[derive(Deserialize)]
@@ -58,6 +59,34 @@ impl<'de> Deserialize<'de> for Pattern {
                     help,
                 ))
             })
+    }
+}
+
+/// A value of an option. A number or a boolean stands for its text.
+#[derive(Deserialize)]
+#[serde(from = "Scalar")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct OptionValue(pub String);
+
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
+#[serde(
+    untagged,
+    expecting = "the value of an option is a string, a whole number, true or false"
+)]
+enum Scalar {
+    Text(String),
+    Number(i64),
+    Flag(bool),
+}
+
+impl From<Scalar> for OptionValue {
+    fn from(value: Scalar) -> Self {
+        Self(match value {
+            Scalar::Text(text) => text,
+            Scalar::Number(number) => number.to_string(),
+            Scalar::Flag(flag) => flag.to_string(),
+        })
     }
 }
 
@@ -104,7 +133,7 @@ pub(crate) struct ServerFile {
     pub env: BTreeMap<String, Template>,
     /// Further placeholders, each with its values. The first is the default, and the default suite draws all.
     #[serde(default)]
-    pub options: BTreeMap<String, Placed<Vec<String>>>,
+    pub options: BTreeMap<String, Placed<Vec<OptionValue>>>,
     /// Further placeholders, each with its value for a founder and for a member that joins later. The values
     /// may have built-in placeholders.
     #[serde(default)]
@@ -175,7 +204,7 @@ impl ServerFile {
 }
 
 /// A group of faults.
-#[derive(Deserialize, Clone, Copy, PartialEq, Eq)]
+#[derive(Deserialize, Serialize, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum FaultClass {
@@ -230,7 +259,10 @@ impl FaultClass {
 /// Patterns for lines of standard output and standard error. They aim faults.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { leads = 'became leader' }"
+)]
 pub(crate) struct LeaderPatterns {
     /// The replica has become leader. A group may capture its term, or two groups its epoch and its round.
     pub leads: Pattern,
@@ -247,7 +279,7 @@ pub(crate) struct LeaderPatterns {
 /// `-ERR text`, `:1`, `$value` or `nil`.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a [client] table with `protocol`")]
 pub(crate) struct ClientRules {
     /// The protocol.
     pub protocol: Placed<WireProtocol>,
@@ -291,7 +323,7 @@ pub(crate) struct ClientRules {
 /// otherwise one that matches `mismatch` is a refusal.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table with `acquire`")]
 pub(crate) struct LockRules {
     /// Takes the lock for at least `{ttl-ms}`, if it is free.
     pub acquire: OperationRules,
@@ -387,7 +419,10 @@ pub(crate) enum Encoding {
 /// The request of one operation, and the meaning of its replies.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { request = \"GET {key}\" }"
+)]
 pub(crate) struct OperationRules {
     /// The words of a RESP command, or an HTTP method and a path. The word `;` separates the RESP commands of a
     /// pipeline. Its reply is that of the last command, or the last element of that, as after `EXEC`.

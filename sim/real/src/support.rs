@@ -1,6 +1,7 @@
 //! Names the parts of a plan that real processes cannot reproduce.
 
 use synod_scenario::fault::{CrashTiming, Fault, MessageFault, ReplicaTarget};
+use synod_scenario::internal::is_triggered;
 use synod_scenario::plan::{Clock, Plan};
 
 /// Returns why the runner cannot inject `fault`, if it cannot.
@@ -38,7 +39,7 @@ pub fn obstacle(fault: &Fault) -> Option<&'static str> {
 }
 
 pub const fn is_hidden_role(target: &ReplicaTarget) -> bool {
-    target.needs_accept_tracking() || target.needs_storage_inspection()
+    target.needs_accept_tracking() || target.needs_storage_inspection() || is_triggered(target)
 }
 
 /// Returns how the real run differs from the plan, apart from the faults that are left out.

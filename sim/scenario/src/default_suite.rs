@@ -30,15 +30,18 @@ pub struct DefaultSuite {
     scenarios: Vec<Scenario>,
     /// The scenarios as their files define them, by name.
     loaded: BTreeMap<String, Loaded>,
+    /// The errors of the scenarios that are left out because `--set` makes them invalid, by name.
+    pub(crate) conflicts: Vec<(String, LoadError)>,
     /// Computed on first use.
     schedule: OnceLock<Schedule>,
 }
 
 impl DefaultSuite {
-    /// Loads the default suite of a library, and applies the `--set` arguments in `sets`.
+    /// Loads the default suite of a library, and applies the `--set` arguments in `sets`. A
+    /// scenario that conflicts with them, for example by naming a replica that they remove, is left out.
     ///
     /// # Errors
-    /// Fails if a scenario or an entry of `sets` is invalid.
+    /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         let mut suite = Self::of_files(library, sets, |name| {
             // The weights of these scenarios are for the suite of slow engines.
@@ -58,7 +61,7 @@ impl DefaultSuite {
     /// counts as 1 here, and as 100 for an adaptive scenario.
     ///
     /// # Errors
-    /// Fails if a scenario or an entry of `sets` is invalid.
+    /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn short(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         Self::of_folder(library, sets, |name| name.starts_with(SHORT_FOLDER))
     }
@@ -66,7 +69,7 @@ impl DefaultSuite {
     /// As [`short`](Self::short), with the scenarios in `servers/`, which are for unmodified servers.
     ///
     /// # Errors
-    /// Fails if a scenario or an entry of `sets` is invalid.
+    /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn for_servers(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         Self::of_folder(library, sets, |name| {
             name.starts_with("servers/") && name != SERVER_TRIAL
@@ -95,14 +98,24 @@ impl DefaultSuite {
     ) -> Result<Self, LoadError> {
         let names = library.names().into_iter().filter(|name| is_member(name));
         let (mut scenarios, mut by_name) = (Vec::new(), BTreeMap::new());
+        let mut conflicts = Vec::new();
         for name in names {
-            for loaded in library.load(name, sets)? {
+            let found = library.load(name, sets).or_else(|error| {
+                library.load(name, &[])?;
+                conflicts.push((name.to_owned(), error));
+                Ok(Vec::new())
+            });
+            for loaded in found? {
                 scenarios.push(loaded.scenario.clone());
                 by_name.insert(loaded.scenario.name.clone(), loaded);
             }
         }
+        if scenarios.is_empty() && !conflicts.is_empty() {
+            return Err(conflicts.swap_remove(0).1);
+        }
         Ok(Self {
             scenarios,
+            conflicts,
             loaded: by_name,
             schedule: OnceLock::new(),
         })

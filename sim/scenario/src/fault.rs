@@ -8,6 +8,7 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 
 use crate::fault_spec::{FaultSpec, Value};
+use crate::internal::is_triggered;
 use crate::kinds::Trait;
 
 /// The target replicas of a step or fault in a plan. The simulator resolves roles such as
@@ -44,7 +45,7 @@ impl ReplicaTarget {
     /// Returns whether resolving this target requires tracking accept acknowledgements.
     #[must_use]
     pub const fn needs_accept_tracking(&self) -> bool {
-        matches!(self, Self::Acknowledgers(_) | Self::Laggards(_))
+        matches!(self, Self::Acknowledgers(_) | Self::Laggards(_)) && !is_triggered(self)
     }
 
     /// Returns whether resolving this target requires reading the replicas' durable storage.
@@ -631,7 +632,10 @@ impl Fault {
         match self.without_trigger() {
             // The target of a transfer is not the replica that acts.
             Self::Transfer(_) => None,
-            fault => fault.target(),
+            fault => match fault.target() {
+                Some(target) if is_triggered(target) => None,
+                target => target,
+            },
         }
     }
 

@@ -13,7 +13,7 @@ use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape, Trigger, Unsynced
 use crate::fault_template::FaultTemplate;
 use crate::message_kinds::MessageKinds;
 use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
-use crate::units::{Count, Drift, Offset, Rate, Time};
+use crate::units::{Count, Diagnostic, Drift, Offset, Rate, Time};
 use crate::value::{Choice, Keyword, Ranged};
 
 /// A fault's table, which may be written as just the value of its `replicas` key.
@@ -180,7 +180,7 @@ pub(super) fn default_delay() -> Ranged<Time> {
 }
 
 form!(
-    /// The table of `partition`, with either `shape` or `groups`.
+    /// The table of `partition`. It has both `shape` and `groups` only if the shape is `one-way`.
     PartitionForm {
         /// A named shape.
         shape: Option<Choice<PartitionShape>>,
@@ -194,6 +194,56 @@ form!(
         when: Option<WhenForm>,
     }
 );
+
+impl PartitionForm {
+    /// Returns whether only the messages from the first group to the second are lost.
+    pub(crate) fn is_one_way(&self) -> bool {
+        let shape = self.shape.as_ref();
+        self.groups.is_some() && shape.is_some_and(|it| it.0 == [PartitionShape::OneWay])
+    }
+}
+
+/// The table of `partition` as it is written. `from` and `to` are short for one-way groups.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PartitionTable {
+    shape: Option<Choice<PartitionShape>>,
+    groups: Option<Vec<Vec<SideMember>>>,
+    from: Option<ReplicaSelection>,
+    to: Option<ReplicaSelection>,
+    order: Option<Replicas>,
+    clients: Option<ClientAssignment>,
+    when: Option<WhenForm>,
+}
+
+impl TryFrom<PartitionTable> for PartitionForm {
+    type Error = Diagnostic;
+
+    fn try_from(table: PartitionTable) -> Result<Self, Diagnostic> {
+        let (mut shape, mut groups) = (table.shape, table.groups);
+        if table.from.is_some() || table.to.is_some() {
+            let one_way = Choice(vec![PartitionShape::OneWay]);
+            if groups.is_some() || shape.is_some_and(|it| it != one_way) {
+                return Err(Diagnostic::new(
+                    "`from` and `to` cannot be combined with `groups` or another shape",
+                    "conflicting keys",
+                    "write { from = \"leader\", to = \"follower\" }",
+                ));
+            }
+            let ends = [table.from, table.to].map(|it| it.unwrap_or(ReplicaSelection::All));
+            groups = Some(ends.map(|it| vec![SideMember::Replicas(it)]).into());
+            shape = Some(one_way);
+        }
+        Ok(Self {
+            shape,
+            groups,
+            order: table.order,
+            clients: table.clients,
+            when: table.when,
+        })
+    }
+}
+
 form!(
     /// The table of `when`: a trigger that fires just before a replica performs an action.
     WhenForm {
@@ -419,7 +469,7 @@ impl<'de> Deserialize<'de> for PartitionValue {
             type Value = PartitionValue;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a partition shape, or a table with `shape` or `groups`")
+                f.write_str("a partition shape, or a table with `shape`, `groups` or `from`")
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<PartitionValue, E> {
@@ -437,7 +487,11 @@ impl<'de> Deserialize<'de> for PartitionValue {
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<PartitionValue, A::Error> {
-                PartitionForm::deserialize(MapAccessDeserializer::new(map)).map(PartitionValue)
+                let table = PartitionTable::deserialize(MapAccessDeserializer::new(map))?;
+                table
+                    .try_into()
+                    .map(PartitionValue)
+                    .map_err(A::Error::custom)
             }
         }
 

@@ -4,6 +4,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 
 use crate::fault::{CrashTiming, Partition, ReleaseEvent, ReplicaTarget, UnsyncedSurvival};
+use crate::internal::{is_triggered, split_direction};
 use crate::kinds::FaultKind;
 use crate::units::{Unit, show_decimal};
 use crate::value::{Keyword, name};
@@ -151,7 +152,8 @@ impl FaultSpec {
                 Value::Replicas(who) => all.push((*key, who)),
                 Value::Partition(Partition::Groups(sides)) => {
                     all.extend(
-                        sides
+                        split_direction(sides)
+                            .0
                             .iter()
                             .flat_map(|it| &it.replicas)
                             .map(|who| (*key, who)),
@@ -187,6 +189,9 @@ impl ReplicaTarget {
     /// Restricts the target to the remaining replicas. Returns `false` if it selects none of them.
     #[doc(hidden)]
     pub fn restrict(&mut self, renumber: &Renumber<'_>) -> bool {
+        if is_triggered(self) {
+            return true;
+        }
         let (Self::Nodes(nodes) | Self::Acknowledgers(nodes) | Self::Laggards(nodes)) = self else {
             return true;
         };

@@ -138,6 +138,11 @@ impl FaultTemplate {
         }
     }
 
+    pub(crate) fn has_trigger(&self) -> bool {
+        let crash = self.options("boundary");
+        self.when.is_some() || matches!(crash, Some(Options::CrashPoint(_, _, Some(_))))
+    }
+
     pub(crate) fn crash_point(&self) -> (&Choice<CrashTiming>, &Ranged<Count>, Option<&WhenForm>) {
         match self.options("boundary") {
             Some(Options::CrashPoint(boundary, deaths, when)) => (boundary, deaths, when.as_ref()),

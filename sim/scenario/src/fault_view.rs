@@ -112,11 +112,15 @@ macro_rules! optional {
     };
 }
 
-/// The target of a kind without a variant is its first key, if that is `replicas`.
+/// The target of a kind without a variant is its first key, if that is `replicas` or `replica`.
 macro_rules! first_replicas {
     ($values:expr) => {
         match $values {
-            [(key, Value::Replicas(who)), ..] if kinds::is_same(key, "replicas") => Some(who),
+            [(key, Value::Replicas(who)), ..]
+                if kinds::is_same(key, "replicas") || kinds::is_same(key, "replica") =>
+            {
+                Some(who)
+            }
             _ => None,
         }
     };

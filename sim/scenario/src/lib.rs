@@ -61,6 +61,8 @@ mod fault_spec;
 mod fault_template;
 mod fault_view;
 pub mod form;
+#[doc(hidden)]
+pub mod internal;
 mod key_types;
 mod keys;
 #[doc(hidden)]

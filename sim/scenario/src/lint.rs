@@ -6,6 +6,7 @@
 mod adjustments;
 pub(crate) mod faults;
 mod late_end;
+mod latency;
 mod limits;
 mod membership;
 mod schedule;
@@ -35,6 +36,7 @@ pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
         faults::check(file, source, &mut warnings);
         limits::check(file, source, &mut warnings);
         schedule::check(file, source, &mut warnings);
+        latency::check(file, &mut warnings);
         late_end::check(file, &mut warnings);
         membership::check(file, &mut warnings);
         script::check(file, source, &mut warnings);

@@ -274,6 +274,7 @@ fn read_cell<'i>(
         problems.extend(setting.apply(document.get_mut()).err());
         problems.extend(respell(document.get_mut(), names));
     }
+    crate::subject_form::spell_scalars(document.get_mut());
     let (errors, unmatched) = validate_keys::check_with_warnings(document.get_ref(), names, source);
     problems.extend(errors);
     warnings.extend(unmatched);

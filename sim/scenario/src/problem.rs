@@ -99,8 +99,25 @@ fn translate(message: &str) -> Diagnostic {
     Diagnostic::new(
         format!("{} is not valid here", describe_found(found)),
         "wrong type or value",
-        format!("write {expected}"),
+        format!("write {}", describe_expected(expected)),
     )
+}
+
+/// Rewords serde's description of a type, which may be its name in Rust.
+fn describe_expected(expected: &str) -> &str {
+    match expected {
+        "u8" => "a whole number from 0 to 255",
+        "u16" => "a whole number from 0 to 65535",
+        "u32" | "u64" | "usize" => "a whole number of at least 0",
+        "i8" | "i16" | "i32" | "i64" => "a whole number",
+        "f32" | "f64" => "a number",
+        "a boolean" => "true or false",
+        "a string" => "a string in quotes",
+        "a sequence" => "a list in brackets",
+        "a map" => "a table",
+        name if name.starts_with("struct ") => "a table",
+        other => other,
+    }
 }
 
 /// Rewords serde's description of an unexpected value.

@@ -246,7 +246,7 @@ fn value_type(key: &Key, parent: &str) -> String {
         ValueKind::Subject => format!("{}, or a section", named(NameCategory::Subject)),
         ValueKind::AllNamed(naming) => format!("list of {} names", named(naming)),
         ValueKind::SomeNamed(naming) => format!("{}, a list, `\"any\"`, or a pick", named(naming)),
-        ValueKind::FilePrefix => name("file name prefix"),
+        ValueKind::FilePrefix => name("file name prefix or pattern"),
         ValueKind::Digest => "string of 16 hexadecimal digits".to_owned(),
         ValueKind::Whole => {
             let limits = limits(key.bounds, u32::MAX.into(), |number| number.to_string());

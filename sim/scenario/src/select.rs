@@ -8,6 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
+use crate::internal::TRIGGERED_SELECTION;
 use crate::key_types::keywords;
 use crate::units::{Count, Diagnostic};
 use crate::value::{Keyword, Picks, Ranged, suggest};
@@ -74,6 +75,7 @@ impl Keyword for ReplicaSelection {
         ("voters", Self::Voters),
         ("learners", Self::Learners),
         ("spares", Self::Spares),
+        ("triggered", TRIGGERED_SELECTION),
     ];
 }
 
@@ -93,6 +95,7 @@ pub const PARTITION_ROLES: &[&str] = &[
     "voters",
     "learners",
     "spares",
+    "triggered",
 ];
 
 fn unknown(text: &str) -> Diagnostic {

@@ -8,6 +8,7 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use toml::Spanned;
 
 use crate::form::NemesisForm;
+use crate::internal::TRIGGERED_SELECTION;
 use crate::key_types::Table;
 use crate::keys::{NEMESIS_FAULT, STEP};
 use crate::kinds::Trait;
@@ -293,7 +294,7 @@ impl StepConverter<'_> {
                     | ReplicaSelection::Voters
                     | ReplicaSelection::Learners
                     | ReplicaSelection::Spares
-            )
+            ) || *select == TRIGGERED_SELECTION
         };
         if fault.destroys_data() && !self.unlimited && selects.iter().any(is_role) {
             let help = "the corruptible replicas are drawn before the run: write a number or \
@@ -388,7 +389,8 @@ impl StepConverter<'_> {
                 | ReplicaSelection::Pick(_)
                 | ReplicaSelection::Minority
                 | ReplicaSelection::Majority
-        ) {
+        ) && *select != TRIGGERED_SELECTION
+        {
             let help = "write \"all\", \"leader\", \"others\", \"follower\", \"core\", or names";
             self.report(
                 place.clone(),

@@ -6,6 +6,8 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 use crate::value::{Choice, Picks};
 
@@ -22,7 +24,26 @@ pub struct SubjectForm {
 }
 
 /// A word, or a pick of words.
-struct Words(Vec<String>);
+pub(crate) struct Words(pub Vec<String>);
+
+/// Replaces each number and boolean in the `[subject]` section of `document` by its text.
+pub(crate) fn spell_scalars(document: &mut DeTable<'_>) {
+    fn spell(value: &mut DeValue<'_>) {
+        match value {
+            DeValue::Boolean(flag) => *value = DeValue::String(flag.to_string().into()),
+            DeValue::Integer(number) => *value = DeValue::String(number.to_string().into()),
+            DeValue::Float(number) => *value = DeValue::String(number.to_string().into()),
+            DeValue::Array(list) => list.iter_mut().for_each(|it| spell(it.get_mut())),
+            DeValue::Table(table) => table.iter_mut().for_each(|(_, it)| spell(it.get_mut())),
+            DeValue::String(_) | DeValue::Datetime(_) => {}
+        }
+    }
+    let section = document.get_mut("subject").map(Spanned::get_mut);
+    section
+        .into_iter()
+        .filter(|it| it.is_table())
+        .for_each(spell);
+}
 
 impl<'de> Deserialize<'de> for Words {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

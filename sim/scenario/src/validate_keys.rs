@@ -6,7 +6,9 @@
 
 use std::ops::Range;
 
+use synod_adapter::catalog;
 use synod_reports::aliases::KEYS;
+use synod_reports::internal::command;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -24,6 +26,7 @@ use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::{
     CLIENTS_MAX, Clients, Replica, ReplicaSelection, Replicas, SideMember, client,
 };
+use crate::subject_form::Words;
 use crate::value::{Choice, DistributionForm, did_you_mean, suggest};
 
 /// Returns the errors in the individual keys and values of a document, in source order.
@@ -80,6 +83,15 @@ pub(super) fn check_with_warnings(
     let mut problems = speller.problems;
     sort_by_position(&mut problems);
     (problems, speller.warnings)
+}
+
+fn is_server_option(name: &str) -> bool {
+    let servers = catalog::external()
+        .into_iter()
+        .filter(|it| it.native_server().is_some());
+    servers
+        .flat_map(|it| it.settings())
+        .any(|it| it.name == name)
 }
 
 struct KeyValidator<'a> {
@@ -316,7 +328,10 @@ impl KeyValidator<'_> {
             if name == "name" {
                 self.check_value(name, value, ValueKind::Named(NameCategory::Subject));
             } else if let Some(setting) = known.iter().find(|setting| setting.name == name) {
-                self.check_value(name, value, ValueKind::Words(setting.values));
+                match is_server_option(name) {
+                    true => self.check_server_option(name, value, setting.values),
+                    false => self.check_value(name, value, ValueKind::Words(setting.values)),
+                }
             } else {
                 let names = known.iter().map(|setting| setting.name);
                 let hint = suggest(name, names.clone());
@@ -333,6 +348,26 @@ impl KeyValidator<'_> {
                 let title = format!("unknown key `{name}`");
                 self.report(key.span(), title, "not a setting of this engine", help);
             }
+        }
+    }
+
+    /// Validates a placeholder of a server file. It takes any text, but the `listed` ones are usual.
+    fn check_server_option(
+        &mut self,
+        name: &str,
+        value: &Spanned<DeValue<'_>>,
+        listed: &[&'static str],
+    ) {
+        let words = deserialize::<Words>(value).map_err(|it| self.problems.push(it));
+        let words = words.into_iter().flat_map(|it| it.0);
+        for word in words.filter(|it| !self.is_reproducer && !listed.contains(&it.as_str())) {
+            let hint = suggest(&word, listed.iter().copied());
+            self.warnings.push(Problem::at(
+                value.span(),
+                format!("the server file does not list `{word}` for `{name}`"),
+                "passed on as it is",
+                format!("{hint}it lists {}", listed.join(", ")),
+            ));
         }
     }
 
@@ -458,9 +493,13 @@ impl KeyValidator<'_> {
     /// Returns a problem if no file of the system under test has this name or prefix.
     fn unknown_file_prefix(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
-        let is_pattern = prefix.contains(['*', '?']);
-        let fits =
-            |known: &str| known.starts_with(prefix) || (prefix.starts_with(known) && !is_pattern);
+        if let Some((_, name)) = prefix.rsplit_once('/') {
+            let help = format!("only a file's own name is matched: write \"{name}\"");
+            let title = format!("`{prefix}` names a directory");
+            return Some(Problem::at(place, title, "matches nothing", help));
+        }
+        let start = prefix.split(['*', '?']).next().unwrap_or(prefix);
+        let fits = |known: &str| known.starts_with(start) || start.starts_with(known);
         // A scenario that names no system may be a built-in one, written for another engine.
         let is_generic = self.is_reproducer || self.subject.is_none();
         let library = self.names.files.iter().filter(|_| is_generic);
@@ -552,7 +591,7 @@ impl KeyValidator<'_> {
         known.sort_unstable();
         let hint = suggest(name, known.iter().copied());
         let all = match naming {
-            NameCategory::Bug => "`synod bugs list` lists all bugs".to_owned(),
+            NameCategory::Bug => format!("`{}` lists all bugs", command::with("bugs list")),
             _ => format!("known: {}", known.join(", ")),
         };
         Some(Problem::at(

@@ -13,6 +13,7 @@ use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::internal::lifted_assumptions;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw_without_random_faults;
 use synod_scenario::plan::{self, Plan};
@@ -95,13 +96,21 @@ pub fn why_inapplicable(
     let is_beyond = beyond.is_some_and(|beyond| *beyond.get_ref());
     let undeclared = scenario.faults().find(|it| it.exceeds_model_of(subject));
     if let Some(fault) = undeclared.filter(|_| !is_beyond) {
-        let alternative = match subject.native_server() {
-            Some(_) => "extend `tolerates` in the server file",
-            None => "`detectable = true` if the engine refuses old copies",
+        let remedy = match subject
+            .native_server()
+            .and_then(|it| it.class_of(fault.verb()))
+        {
+            Some(class) => format!("extend `tolerates` in the server file by \"{class}\""),
+            None => "declare it in `Subject::tolerates`, or set `detectable = true` if the engine \
+                     refuses old copies"
+                .to_owned(),
         };
+        let side_effect = lifted_assumptions(subject).map_or_else(String::new, |it| {
+            format!(", but it also turns off {it}, so that a correct engine can fail")
+        });
         return Some(format!(
-            "{} injects `{}`, which `{}` does not declare that it tolerates; set \
-             `network.beyond-fault-model = true` to inject it anyway, or {alternative}",
+            "{} injects `{}`, which `{}` does not declare that it tolerates; {remedy}. \
+             `network.beyond-fault-model = true` injects it anyway{side_effect}",
             scenario.name,
             fault.verb(),
             subject.name()
@@ -120,7 +129,10 @@ pub fn why_inapplicable(
     let own = subject.settings();
     let is_known = |name: &str, value: &String| {
         let setting = own.iter().find(|setting| setting.name == name);
-        setting.is_some_and(|setting| setting.values.contains(&value.as_str()))
+        // An option of a server file is a placeholder, which takes any text.
+        setting.is_some_and(|it| {
+            it.values.contains(&value.as_str()) || subject.native_server().is_some()
+        })
     };
     let unsupported = scenario.own.iter().find(|(name, choice)| {
         let mut values = choice.0.iter();

@@ -3,6 +3,7 @@
 use synod_adapter::catalog;
 use synod_adapter::process::BugInfo;
 use synod_reports::hunt::HuntedBug;
+use synod_reports::internal::command;
 
 /// Returns the injectable bugs of `subject`. The list is empty if `subject` is unknown.
 #[must_use]
@@ -32,11 +33,12 @@ pub fn unknown_bug_message(subject: &str, name: &str) -> String {
         .filter(|(likeness, _)| *likeness > 0.8)
         .collect();
     near.sort_by(|one, two| two.0.total_cmp(&one.0));
+    let list = command::with("bugs list");
     match near.first() {
         Some((_, likely)) => {
-            format!("unknown bug `{name}`; did you mean `{likely}`? (see `synod bugs list`)")
+            format!("unknown bug `{name}`; did you mean `{likely}`? (see `{list}`)")
         }
-        None => format!("unknown bug `{name}`; see `synod bugs list`"),
+        None => format!("unknown bug `{name}`; see `{list}`"),
     }
 }
 

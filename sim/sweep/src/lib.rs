@@ -73,6 +73,8 @@ pub mod github_log;
 pub mod golden;
 pub mod hunt;
 pub mod injectable_bugs;
+#[doc(hidden)]
+pub mod internal;
 pub mod job;
 pub mod known_failures;
 mod lost_run;

@@ -13,6 +13,7 @@ use synod_reports::summary::{ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 
+use crate::internal::recorded_program;
 use crate::measured_cost::MeasuredCost;
 use crate::outputs::OutputGuard;
 use crate::result_folder::{
@@ -292,8 +293,9 @@ fn write(
         }
     };
     let lines = lines(shards)?;
-    let mut folder =
-        ResultFolder::create_with_warnings(out, &whole, &set.warnings()).map_err(failed)?;
+    let program = shards.first().and_then(|it| recorded_program(&it.path));
+    let folder = ResultFolder::create_for(program.as_deref(), out, &whole, &set.warnings());
+    let mut folder = folder.map_err(failed)?;
     let mut tally = Tally::with_known_failures(&whole.known);
     let mut first_shards = BTreeMap::new();
     let (mut shortest, mut shortest_shards) = (ShortestRuns::default(), BTreeMap::new());

@@ -16,6 +16,7 @@ use synod_check::checkers::suite::Suite;
 use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_core::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
+use synod_reports::internal::command::{self, replay_beside_report};
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{
@@ -228,6 +229,9 @@ struct RunInfoFile<'a> {
     info: &'a RunInfo,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     warnings: &'a [String],
+    /// The shell words that start Synod with the sweep's engine, unless that is built in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    program: Option<&'a str>,
 }
 
 /// The phrases from which a sweep's description is built.
@@ -293,6 +297,16 @@ impl ResultFolder {
         info: &RunInfo,
         warnings: &[String],
     ) -> io::Result<Self> {
+        Self::create_for(command::installed(), path, info, warnings)
+    }
+
+    /// Like [`Self::create_with_warnings`], for the results of `program`.
+    pub(crate) fn create_for(
+        program: Option<&str>,
+        path: &Path,
+        info: &RunInfo,
+        warnings: &[String],
+    ) -> io::Result<Self> {
         fs::create_dir_all(path)?;
         let lock = lock_folder(path)?;
         if path.join(RUN_INFO_FILE).exists() {
@@ -318,7 +332,11 @@ impl ResultFolder {
         // Truncate the results before replacing `run.json`, so that a crash in between cannot
         // attribute the old results to the new sweep.
         let results = File::create(path.join(RESULTS_FILE))?;
-        let file = RunInfoFile { info, warnings };
+        let file = RunInfoFile {
+            info,
+            warnings,
+            program,
+        };
         let mut text = serde_json::to_string_pretty(&file).expect("the value serializes to JSON");
         text.push('\n');
         write_atomically(&path.join(RUN_INFO_FILE), text)?;
@@ -473,11 +491,6 @@ impl ResultFolder {
     }
 }
 
-/// Returns the command that a report shows. The path is relative, because the folder may be moved.
-pub(crate) fn replay_beside_report(file: &str) -> String {
-    format!("synod replay {file}  # run in the folder of this report")
-}
-
 /// Locks a folder exclusively until the returned file is dropped or the process ends. Returns
 /// `None` if the system cannot lock it.
 ///
@@ -620,7 +633,7 @@ pub(crate) fn read_reasons(path: &Path) -> Vec<Reason> {
 }
 
 /// Reads an optional field of a JSON file. [`read_info`] and [`read_summary`] report a damaged file.
-fn read_field<T: DeserializeOwned>(file: &Path, pointer: &str) -> Option<T> {
+pub(crate) fn read_field<T: DeserializeOwned>(file: &Path, pointer: &str) -> Option<T> {
     let document: serde_json::Value = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
     T::deserialize(document.pointer(pointer)?).ok()
 }

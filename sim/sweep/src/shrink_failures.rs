@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::{fs, io};
 
+use synod_reports::internal::command::replay_beside_report;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::tally::failure_of;
@@ -15,7 +16,7 @@ use crate::atomic_file::write_atomically;
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
-    ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found, replay_beside_report,
+    ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found,
 };
 use crate::results::results;
 use crate::run_index::RunIndex;

@@ -15,6 +15,7 @@ use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{Checks, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::{Effect, Milestone};
 use synod_core::world::script_cursor::is_client_visible;
+use synod_reports::internal::command;
 use synod_reports::markers::SOMETIMES;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
@@ -154,7 +155,9 @@ impl Selection {
             None => Ok(self.names),
             Some((name, seed)) => Err(format!(
                 "{name} is a reproducer and runs only with seed {seed}: this command needs \
-                 scenarios; run a reproducer with `synod replay` or `synod sweep`"
+                 scenarios; run a reproducer with `{}` or `{}`",
+                command::with("replay"),
+                command::with("sweep")
             )),
         }
     }

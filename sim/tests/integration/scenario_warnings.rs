@@ -69,7 +69,11 @@ nemesis.every = '900ms';[[nemesis.fault]];weight = 0;kill = 1 => the nemesis has
 [[condition]];chance = '50%';every = '900ms';[[condition.fault]];weight = 0;kill = 1 => the condition has no faults
 workload.repeats = '50%';workload.mix = { get = 1, cas = 1 } => no `put` for this key
 workload.boundaries = '50%';workload.mix = { get = 1, append = 1 } => no `put` or `cas` for this key
-[[step]];slow-disk = { replicas = 1, files = 'log-*' } => no file of this engine starts with `log-*`
+[[step]];slow-disk = { replicas = 1, files = 'wal-*' } => no file of this engine starts with `wal-*`
+[[step]];slow-disk = { replicas = 1, files = 'data/*.log' } => names a directory
+[[step]];partition.groups = [['all'], ['voters']] => its sides are the same replicas
+[[step]];partition = { from = 'r1', to = 'r1' } => its sides are the same replicas
+[[step]];pause = 'triggered' => no step has a trigger
 [[override]];message = { from = 'r1', to = 'r2' } => the override changes nothing
 [[override]];message = { from = 'r1', to = 'r2' };lost = true;delay = '1ms' => never arrives
 engine.segment = '4608B' => 4608B is replaced by 8KiB

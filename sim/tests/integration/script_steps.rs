@@ -1,6 +1,12 @@
-//! Steps that choose a leader, address one replica, or wait for the nth match of a trigger.
+//! Steps that choose a leader, select replicas, or wait for a trigger.
 
 #![cfg(target_os = "linux")]
+
+use synod_core::known_names::names;
+use synod_scenario::form::Repro;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::reproducer::to_toml;
 
 use crate::run_binary::{folder, run};
 
@@ -109,4 +115,111 @@ fn a_crash_at_a_write_ack_follows_the_reply_and_ignores_reads() {
     );
     let log = output("replay x.toml --seed 0 -v", &body, 0);
     assert!(log.contains("r1 loses power"), "{log}");
+}
+
+/// Returns the event log of `body`, after checking that its reproducer repeats the run.
+fn log_of(body: &str) -> String {
+    let text =
+        format!("format = 1;title = 't';why = 'w';workload.operations = 10;heal.at = '3s';{body}");
+    let text = text.replace('|', ";[[step]];").replace(';', "\n");
+    let plan = draw(
+        &parse("x", &text, &[], &names()).expect("the scenario is valid"),
+        0,
+    );
+    let again = parse("x", &to_toml(&plan, &Repro::default()), &[], &names());
+    assert_eq!(
+        draw(&again.expect("the reproducer loads"), 0).script,
+        plan.script
+    );
+    output("replay x.toml --seed 0 -v", body, 0)
+}
+
+#[test]
+fn a_partition_has_overlapping_sides_or_one_direction() {
+    for (keys, links) in [
+        ("groups = [['all'], ['r1']]", "r1 | r2 r3"),
+        ("groups = [['others'], ['follower']]", "r1 | r3"),
+        ("groups = [['leader'], ['all']]", "r1 r3 | r2"),
+        ("from = 'leader'", "r2 to r1, r2 to r3"),
+        ("from = ['r1', 'r2'], to = 'follower'", "r1 to r3, r2 to r3"),
+        (
+            "shape = 'one-way', groups = [['leader'], ['c1']]",
+            "r2 to c1",
+        ),
+    ] {
+        let log = log_of(&format!(
+            "cluster.replicas = 3{R2_LEADS}|hold = '1ms';partition = {{ {keys} }}"
+        ));
+        assert!(
+            log.contains(&format!("partition {links} begins")),
+            "{keys}: {log}"
+        );
+    }
+    let error = output(SWEEP, "|partition = { shape = 'ring', from = 'r1' }", 2);
+    assert!(error.contains("cannot be combined"), "{error}");
+}
+
+#[test]
+fn an_invoke_goes_to_a_role() {
+    let get = |role| {
+        format!(
+            "|invoke = {{ client = 'c9', op = 'get', key = 'x', replica = {role}, read = 'follower', expect = 'absent' }}"
+        )
+    };
+    let log = log_of(&format!(
+        "cluster.replicas = 3{R2_LEADS}{}",
+        get("'follower'")
+    ));
+    assert!(log.contains("invoke-at r3"), "{log}");
+    assert!(output(SWEEP, &get("'leader'"), 1).contains("no replica has been leader"));
+    assert!(output(SWEEP, &get("['r1', 'r2']"), 2).contains("selects several replicas"));
+}
+
+#[test]
+fn triggered_selects_the_first_replica_that_fires_a_trigger() {
+    let when = "when = { disk = 'rename', file = 's*p-*' }";
+    for (fault, effect) in [
+        (
+            format!("kill = {{ replicas = 'triggered', {when} }}"),
+            "r3 is killed",
+        ),
+        (
+            format!("pause = {{ replicas = 'triggered', {when} }}"),
+            "pause r3",
+        ),
+        (
+            format!("partition = {{ groups = [['triggered'], ['all']], {when} }}"),
+            "partition r1 r2 | r3",
+        ),
+    ] {
+        let body = format!(
+            "cluster.replicas = 3;engine.snapshot = 0{R2_LEADS}|expect.operations = 10|hold = '1s';{fault}\
+             |after = '100ms';snapshot = 'r3'|after = '100ms';snapshot = 'r1'\
+             |after = '100ms';expect = {{ ready = ['r1', 'r2'], for = '100ms' }}\
+             |clock-jump = {{ replicas = 'triggered', by = '1ms' }}"
+        );
+        let log = log_of(&body);
+        assert!(
+            log.contains(effect) && log.contains("clock-jump r3"),
+            "{fault}: {log}"
+        );
+    }
+}
+
+#[test]
+fn a_latency_in_minutes_gets_a_warning() {
+    for key in ["network.latency", "disk.sync", "disk.access"] {
+        let warns = |time| {
+            output("scenario check x.toml", &format!("{key} = '{time}'"), 0)
+                .contains("a latency of")
+        };
+        assert_eq!(["5m", "5ms"].map(warns), [true, false], "{key}");
+    }
+}
+
+#[test]
+fn the_default_suite_leaves_out_what_a_setting_makes_invalid() {
+    let sweep = "sweep --seeds 0..1 --jobs 1 --set cluster.replicas=";
+    assert!(output(&format!("{sweep}3"), "", 0).contains("which `--set` makes invalid"));
+    output(&format!("{sweep}many"), "", 2);
 }

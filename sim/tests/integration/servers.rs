@@ -163,7 +163,11 @@ fn the_default_sweep_first_tries_the_server_without_faults() {
     assert_rejected(
         &result,
         2,
-        &["server file is probably wrong", "> *", "< -BUSY 17"],
+        &[
+            "server file is probably wrong, but the server may also have a bug",
+            "> *",
+            "< -BUSY 17",
+        ],
     );
 }
 

@@ -294,7 +294,8 @@ impl<J: TestOracle> Run<J> {
                 } else {
                     FailureReason::text(symptoms.join(", "))
                 };
-                let reason = quorum_stalled(cause, members, requests, within.to_string(), symptoms);
+                let reason =
+                    quorum_stalled(cause, members, requests, format!("{within:#}"), symptoms);
                 Err(failure(Verdict::Liveness, reason).with_note(fork.full_disks()))
             }
             _ => Ok(()),

@@ -50,7 +50,7 @@ impl<J: TestOracle> Run<J> {
         if self.world.next_at().is_none_or(|at| at > end) {
             let within = self.plan.heal.progress_within;
             let mut symptoms = vec![final_reads_stalled(
-                within.to_string(),
+                format!("{within:#}"),
                 answered as u64,
                 asked as u64,
             )];

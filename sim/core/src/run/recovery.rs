@@ -168,11 +168,11 @@ impl<J: TestOracle> Run<J> {
             }
             longest.push(slowest(&waits));
         }
-        let longest: Vec<String> = longest.iter().map(ToString::to_string).collect();
+        let longest: Vec<String> = longest.iter().map(|it| format!("{it:#}")).collect();
         Err(RunFailure::new(
             Verdict::Liveness,
             RECOVERY_TIME,
-            slow_recovery(longest.join(", "), CONFIRMATIONS, within.to_string()),
+            slow_recovery(longest.join(", "), CONFIRMATIONS, format!("{within:#}")),
         ))
     }
 

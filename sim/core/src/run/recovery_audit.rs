@@ -62,9 +62,9 @@ fn describe(stall: RecoveryStall, within: Span) -> FailureReason {
     match stall {
         RecoveryStall::NoWrite(lagging) => {
             let mut symptoms = Vec::from_iter(lagging.into_iter().map(FailureReason::text));
-            symptoms.insert(0, no_write(within.to_string()));
+            symptoms.insert(0, no_write(format!("{within:#}")));
             FailureReason::list(symptoms, "; ")
         }
-        RecoveryStall::SilentVoter(node) => silent_voter(node, within.to_string()),
+        RecoveryStall::SilentVoter(node) => silent_voter(node, format!("{within:#}")),
     }
 }

@@ -53,6 +53,9 @@ impl<'o> Environment<'_, 'o> {
     pub fn on_triggers_fired(&mut self) {
         while let Some(fired) = self.nemesis.take_fired(acts_on_outputs) {
             let (fault, mut nodes) = (fired.fault.without_trigger(), fired.nodes);
+            let triggered =
+                self.trackers
+                    .on_trigger(&self.config.plan, fired.number, fired.fired_by);
             // As for any unscripted fault, its roles ignore the leader that the script has named.
             let named_by_script = nodes.is_empty().then(|| self.trackers.leaders.named.take());
             if let Some(target) = fault.target().filter(|_| nodes.is_empty()) {
@@ -65,8 +68,14 @@ impl<'o> Environment<'_, 'o> {
             if let Some(named) = named_by_script {
                 self.trackers.leaders.named = named;
             }
+            self.trackers.triggered = triggered;
         }
-        if self.nemesis.active.iter().any(|active| active.has_fired) {
+        if self
+            .nemesis
+            .active
+            .iter()
+            .any(|active| active.fired_by.is_some())
+        {
             self.ctx
                 .schedule_after(Span(0), ScheduledEvent::TriggeredFaults);
         }

@@ -9,7 +9,8 @@ mod reformat;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 
-use synod_scenario::fault::{CrashTiming, Fault, FaultBudget};
+use synod_scenario::fault::{CrashTiming, Fault, FaultBudget, ReplicaTarget};
+use synod_scenario::internal::is_triggered;
 use synod_scenario::kinds::Operation;
 
 use super::cluster::DynCluster;
@@ -40,11 +41,14 @@ impl FaultInjector<'_, '_> {
     pub fn start_fired_faults(&mut self) {
         while let Some(fired) = self.cluster.nemesis.take_fired(|_| true) {
             let (number, fault) = (fired.number, fired.fault.without_trigger());
+            let (plan, trackers) = (&self.cluster.config.plan, &mut self.cluster.trackers);
+            let triggered = trackers.on_trigger(plan, number, fired.fired_by);
             if fired.nodes.is_empty() {
                 self.start_unscripted_fault(number, fault, None);
             } else {
                 self.start_fault_on(&fired.nodes, number, fault, None);
             }
+            self.cluster.trackers.triggered = triggered;
         }
     }
 
@@ -66,6 +70,10 @@ impl FaultInjector<'_, '_> {
     ) -> Vec<Node> {
         let target = match fault {
             Fault::Before(..) => fault.triggering_replicas(),
+            // Any replica can fire the trigger of this crash.
+            _ if fault.trigger().is_some() && fault.any_target(is_triggered) => {
+                Some(&ReplicaTarget::All)
+            }
             _ => fault.target(),
         };
         let nodes = target.map_or_else(Vec::new, |it| self.cluster.targets().resolve(it));

@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{Now, Process, Subject};
-use synod_adapter::server::Joining;
+use synod_adapter::server::{AdminCommand, Joining};
 use synod_adapter::time::{Instant, Span};
 
 pub(super) use self::cluster::Machines;
@@ -90,6 +90,8 @@ pub(crate) struct Machine {
     pub inbox: VecDeque<QueuedInput>,
     /// Operator commands that wait until the process is ready and not paused.
     pub commands: VecDeque<Command>,
+    /// The `transfer` and `snapshot` programs that run on a server's machine, oldest first.
+    pub admin_programs: Vec<(AdminCommand, FaultNumber)>,
     /// The duration of each step: zero, except under a `slow-cpu` fault.
     pub step_time: Span,
     /// The step in progress, whose input is the first in the inbox.
@@ -137,6 +139,7 @@ impl Machine {
             pending_crashes: Vec::new(),
             inbox: VecDeque::new(),
             commands: VecDeque::new(),
+            admin_programs: Vec::new(),
             step_time: Span(0),
             busy: None,
             downed_by: Vec::new(),
@@ -161,6 +164,7 @@ impl Machine {
             pending_crashes: self.pending_crashes.clone(),
             inbox: self.inbox.clone(),
             commands: self.commands.clone(),
+            admin_programs: self.admin_programs.clone(),
             downed_by: self.downed_by.clone(),
             paused_by: self.paused_by.clone(),
             ..*self
@@ -247,6 +251,7 @@ impl Machine {
         self.wakeup = None;
         self.inbox.clear();
         self.commands.clear();
+        self.admin_programs.clear();
         self.busy = None;
         self.paused_by.clear();
         self.comes_back = false;

@@ -2,6 +2,7 @@
 
 mod expectations;
 mod explanation;
+mod leadership;
 mod steps;
 
 use synod_adapter::ids::{Client, Node};
@@ -138,8 +139,14 @@ pub(super) struct Running {
     pub read_at: Option<Instant>,
     /// The result of the last read. `Some(None)` means that the key was absent.
     pub read: Option<Option<Text>>,
+    /// Whether the last finished read got no result, so that `read` may be outdated.
+    pub has_lost_read: bool,
     /// The replicas that the step refers to, resolved when its role first selected any.
     pub nodes: Vec<Node>,
+    /// Likewise the expected voters, because `nodes` holds the expected learners.
+    pub voters: Vec<Node>,
+    /// The first replica that met the step's `leader` condition. With `for`, it must stay the leader.
+    pub leader: Option<Node>,
     /// The number of slots that were known to be committed when the step started.
     pub chosen: u64,
 }
@@ -263,6 +270,7 @@ impl ScriptCursor {
         let Phase::Running(running) = &mut self.phase else {
             return;
         };
+        running.has_lost_read = !matches!(outcome, Outcome::Ok { .. });
         if let Outcome::Ok {
             result: Return::Value(value),
             ..

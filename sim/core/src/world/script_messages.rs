@@ -10,6 +10,7 @@ use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_scenario::client_step_form::SlotRange;
 use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::internal::is_triggered;
 use synod_scenario::plan::{Expectation, ExpectedOutcome};
 
 use super::operator::log::MembershipLog;
@@ -66,9 +67,21 @@ pub(super) fn empty_role(expectation: &Expectation) -> String {
     )
 }
 
-/// Returns the message for a value expectation whose key could never be read.
-pub(super) fn never_read(expectation: &Expectation) -> String {
-    format!("expected {}; no read was answered", describe(expectation))
+/// Returns the message for an `invoke` step whose `replica` is a role that has selected none.
+pub(super) fn no_recipient(role: &ReplicaTarget) -> String {
+    format!(
+        "the operation goes to {}, but that role selects no replica",
+        replicas(role)
+    )
+}
+
+/// Returns the message for a value expectation whose last read was not answered.
+pub(super) fn unread(expectation: &Expectation, was_ever_read: bool) -> String {
+    let observed = match was_ever_read {
+        true => "the last read was not answered",
+        false => "no read was answered",
+    };
+    format!("expected {}; {observed}", describe(expectation))
 }
 
 /// Returns the message for an `invoke` step whose operation had none of the expected outcomes.
@@ -161,6 +174,7 @@ fn describe_membership(log: &MembershipLog) -> String {
 fn replicas(target: &ReplicaTarget) -> String {
     let role = match target {
         ReplicaTarget::Nodes(nodes) => return format_nodes(nodes),
+        _ if is_triggered(target) => "the triggered replica",
         ReplicaTarget::All => "all",
         ReplicaTarget::Leader => "the leader",
         ReplicaTarget::Others => "the others",

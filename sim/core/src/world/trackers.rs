@@ -33,6 +33,8 @@ use super::recovery_audit::Participation;
 #[derive(Clone)]
 pub(super) struct Trackers {
     pub leaders: LeaderTracker,
+    /// The replica that the role `triggered` selects.
+    pub triggered: Option<Node>,
     pub requests: RequestTracker,
     pub sometimes: SometimesTracker,
     pub stalls: StallTracker,
@@ -55,6 +57,7 @@ impl Trackers {
         let mut trackers = Self {
             voters: BallotVoters::new(founders, config.subject.reader()),
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
+            triggered: None,
             requests: RequestTracker::default(),
             sometimes: SometimesTracker::default(),
             stalls: StallTracker::new(config),

@@ -1,7 +1,7 @@
 //! Triggers: outputs of a process at which a fault starts.
 
 use synod_adapter::Return;
-use synod_adapter::ids::Node;
+use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{ClientReply, Output};
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_adapter::time::Instant;
@@ -10,8 +10,10 @@ use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
 use synod_scenario::kinds::Trait;
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK, includes_kind, includes_role};
+use synod_scenario::plan::{Plan, Step, Verb};
 
 use super::config::RunConfig;
+use super::file_selector::selects;
 use super::machine::Machines;
 use super::nemesis::{ActiveFault, Nemesis};
 use super::operator::monitor::MembershipMonitor;
@@ -96,7 +98,7 @@ impl TriggerMatcher<'_> {
                 // A crash is decided before the stores of its step are performed.
                 let mut buffered = self.machines.memory_buffer.iter();
                 let disk = &self.machines[node].disk;
-                file.as_str().starts_with(&prefix[..])
+                selects(prefix, *file)
                     && (disk.is_unsynced(*file)
                         || buffered.any(|op| stored_file(op) == Some(*file)))
             }
@@ -124,7 +126,11 @@ impl Nemesis {
         // Backwards, because entries are inserted.
         for index in (0..self.active.len()).rev() {
             let active = &mut self.active[index];
-            let Some((trigger, nth)) = active.trigger.as_ref().filter(|_| !active.has_fired) else {
+            let Some((trigger, nth)) = active
+                .trigger
+                .as_ref()
+                .filter(|_| active.fired_by.is_none())
+            else {
                 continue;
             };
             let counted_at = active.fault.triggering_replicas().map(|_| node);
@@ -143,7 +149,7 @@ impl Nemesis {
                 active.nodes = vec![node];
                 self.active.insert(index + 1, others);
             }
-            self.active[index].has_fired = true;
+            self.active[index].fired_by = Some(node);
         }
         has_fired
     }
@@ -151,18 +157,38 @@ impl Nemesis {
     /// Removes the first fault whose trigger has fired and that satisfies `is_due`. Its end is
     /// already scheduled, so it must be started under the same number and without a duration.
     pub fn take_fired(&mut self, is_due: fn(&Fault) -> bool) -> Option<ActiveFault> {
-        let is_next = |it: &ActiveFault| it.has_fired && is_due(it.fault.without_trigger());
+        let is_next =
+            |it: &ActiveFault| it.fired_by.is_some() && is_due(it.fault.without_trigger());
         let index = self.active.iter().position(is_next)?;
         Some(self.active.remove(index))
+    }
+}
+
+impl Trackers {
+    /// Points the role `triggered` at the replica that has `fired` a trigger of the fault `number`.
+    /// Returns the value that the role must have once that fault has started: only the triggers of
+    /// the script change it for later steps.
+    pub fn on_trigger(
+        &mut self,
+        plan: &Plan,
+        number: FaultNumber,
+        fired: Option<Node>,
+    ) -> Option<Node> {
+        let earlier = std::mem::replace(&mut self.triggered, fired);
+        let is_fault =
+            |step: &Step| matches!(step.verb, Verb::Inject { number: it, .. } if it == number);
+        if plan.script.iter().any(is_fault) {
+            fired
+        } else {
+            earlier
+        }
     }
 }
 
 /// Returns the indexes of the `ops` that match `trigger`. A store counts as a write.
 pub(super) fn matching_stores(ops: &[MemoryOp], trigger: &Trigger) -> impl Iterator<Item = usize> {
     (0..ops.len()).filter(move |index| match (trigger, stored_file(&ops[*index])) {
-        (Trigger::Disk(DiskTriggerOp::Write, prefix), Some(file)) => {
-            file.as_str().starts_with(&prefix[..])
-        }
+        (Trigger::Disk(DiskTriggerOp::Write, prefix), Some(file)) => selects(prefix, file),
         _ => false,
     })
 }
@@ -179,17 +205,19 @@ pub(super) const fn acts_on_outputs(fault: &Fault) -> bool {
     fault.definition().has(Trait::DiskIo) || fault.definition().has(Trait::Network)
 }
 
-/// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.
-fn matches_disk_op(op: &DiskOp, kind: DiskTriggerOp, prefix: &str) -> bool {
-    let has_prefix = |file: &FileName| file.as_str().starts_with(prefix);
+/// Returns whether `op` is of `kind` and acts on one of `files`.
+fn matches_disk_op(op: &DiskOp, kind: DiskTriggerOp, files: &str) -> bool {
+    let is_selected = |file: &FileName| selects(files, *file);
     match (kind, op) {
         _ if is_directory_sync(op) => kind == DiskTriggerOp::SyncDir,
         (DiskTriggerOp::Create, DiskOp::Create(file))
         | (DiskTriggerOp::Write, DiskOp::Write { file, .. })
         | (DiskTriggerOp::Sync, DiskOp::Sync(file))
         | (DiskTriggerOp::Remove, DiskOp::Remove(file))
-        | (DiskTriggerOp::Truncate, DiskOp::Truncate { file, .. }) => has_prefix(file),
-        (DiskTriggerOp::Rename, DiskOp::Rename { from, to }) => has_prefix(from) || has_prefix(to),
+        | (DiskTriggerOp::Truncate, DiskOp::Truncate { file, .. }) => is_selected(file),
+        (DiskTriggerOp::Rename, DiskOp::Rename { from, to }) => {
+            is_selected(from) || is_selected(to)
+        }
         (DiskTriggerOp::SyncDir, DiskOp::SyncDir) => true,
         _ => false,
     }

@@ -81,3 +81,59 @@ fn expectation_on_state_that_the_engine_hides_is_not_checked() {
     let ready = judged(r#"expect = { ready = "all", within = "1s" }"#);
     assert_eq!((no_leader, ready), (None, Some(1)));
 }
+
+/// Returns the failure of a run whose `steps` follow an election.
+fn failure_of(steps: &str) -> Option<String> {
+    let steps = steps
+        .lines()
+        .map(|step| format!("[[step]]\n{}\n", step.replace(" & ", "\n")));
+    let script = format!(
+        "expect.leader = 'any'\n{}[heal]\nat = '9s'",
+        String::from_iter(steps)
+    );
+    run(&RunSpec::new(plan(&script))).record.message
+}
+
+#[test]
+fn condition_with_for_fails_on_any_lapse() {
+    let apart = "partition.groups = [['r1'], ['r2'], ['r3']] & hold = '600ms'";
+    let put = "invoke = { client = 'c1', op = 'put', key = 'x', value = '1' }";
+    let value = "value = { key = 'x', is = '1' }";
+    for (before, condition, why) in [
+        ("transfer = 'follower'", "leader = 'leader'", "as leader"),
+        ("transfer = 'follower'", "leader = 'any'", "as leader"),
+        (
+            "partition = 'isolate-leader'",
+            "leader = 'any'",
+            "as leader",
+        ),
+        (apart, "leader = 'any'", "no longer acts as leader"),
+        (
+            "transfer = 'follower'",
+            "no-leader = 'follower'",
+            "acted as leader",
+        ),
+        (
+            "reconfigure.voters = ['r1', 'r2']",
+            "voters = 'voters'",
+            "the voters differ",
+        ),
+    ] {
+        let expect = format!("expect = {{ {condition}, for = '3s' }}");
+        assert_eq!(failure_of(&expect), None, "{condition}");
+        let failure = failure_of(&format!("{before}\n{expect}"));
+        assert!(
+            failure.as_ref().is_some_and(|it| it.contains(why)),
+            "{before}, {condition}: {failure:?}"
+        );
+    }
+    let expect = format!("expect = {{ {value}, for = '3s' }}");
+    assert_eq!(failure_of(&format!("{put}\n{expect}")), None);
+    let lost = "kill = { replicas = 'leader', when = { sends = 'heartbeat', nth = 20 } }\n\
+                kill = 'follower'";
+    let failure = failure_of(&format!("{put}\n{lost}\n{expect}")).unwrap();
+    assert!(
+        failure.contains("the last read was not answered"),
+        "{failure}"
+    );
+}

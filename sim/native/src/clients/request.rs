@@ -9,6 +9,7 @@ use synod_adapter::{Action, Call};
 
 use crate::kernel::memory::MILLISECOND;
 use crate::server_file::placeholders::fill;
+use crate::server_file::words;
 use crate::server_file::{ClientRules, Encoding, OperationName, OperationRules, WireProtocol};
 
 pub(super) struct Request {
@@ -92,7 +93,7 @@ fn encode(
                 .map(|it| format!("${}\r\n{it}\r\n", it.len()));
             format!("*{}\r\n{}", words.len(), String::from_iter(strings))
         };
-        let commands = Vec::from_iter(shlex::split(request)?.split(|it| it == ";").map(command));
+        let commands = Vec::from_iter(words::split(request)?.split(|it| it == ";").map(command));
         return Some(Request {
             bytes: commands.concat().into_bytes(),
             commands: commands.len(),

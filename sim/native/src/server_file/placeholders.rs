@@ -152,7 +152,7 @@ impl<'a> Placeholders<'a> {
             option => settings
                 .own
                 .get(option)
-                .or_else(|| self.file.options.get(option)?.first())
+                .or_else(|| Some(&self.file.options.get(option)?.first()?.0))
                 .cloned()
                 .unwrap_or_default(),
         })
@@ -177,7 +177,7 @@ impl<'a> Placeholders<'a> {
     pub(super) fn words(&self, command: &str) -> Option<Vec<String>> {
         // The folder's path may have spaces and quotes, so it is put in afterwards.
         let marker = "\u{1}";
-        let words = shlex::split(
+        let words = super::words::split(
             &Self {
                 folder: marker.as_ref(),
                 ..*self

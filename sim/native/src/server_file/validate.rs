@@ -6,6 +6,8 @@ use std::path::Path;
 use synod_adapter::Node;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_scenario::problem::Problem;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 use super::placeholders::{LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program};
 use super::{LockRules, OperationName, OperationRules, ServerFile, Template, WireProtocol};
@@ -35,6 +37,36 @@ pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem
     } else {
         Err(problems)
     }
+}
+
+/// Warns about each list in the valid file `text` of which only two values count.
+pub(crate) fn ignored_values(text: &str) -> Vec<Problem> {
+    let file = DeTable::parse(text)
+        .map(Spanned::into_inner)
+        .unwrap_or_default();
+    let tables = ["join", "upgrade"]
+        .into_iter()
+        .filter_map(|key| file.get(key)?.get_ref().as_table());
+    let pairs = tables
+        .flatten()
+        .map(|(key, value)| (&**key.get_ref(), value, "write [first, second]"));
+    let sizes = "write only the fewest and the most replicas, such as [1, 5]";
+    let replicas = file.get("replicas").map(|value| ("replicas", value, sizes));
+    let warning = |(key, value, help): (&str, &Spanned<DeValue<'_>>, &str)| {
+        let third = value.get_ref().as_array()?.get(2)?;
+        let title = format!("`{key}` has more than two values");
+        Some(Problem::at(
+            third.span(),
+            title,
+            "the rest is ignored",
+            help,
+        ))
+    };
+    replicas
+        .into_iter()
+        .chain(pairs)
+        .filter_map(warning)
+        .collect()
 }
 
 fn problem_of(error: &toml::de::Error) -> Problem {
@@ -489,7 +521,7 @@ impl Validator<'_> {
             );
         } else {
             self.require(
-                shlex::split(request)
+                super::words::split(request)
                     .is_some_and(|words| words.split(|it| it == ";").all(|it| !it.is_empty())),
                 request.place(),
                 "a command is empty or has an open quote",

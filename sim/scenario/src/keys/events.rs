@@ -50,7 +50,8 @@ const STEP_KEYS: &[Key] = keys! {
     ///
     /// Write exactly one condition and at most one of `within` and `for`. Counts, picks,
     /// `"minority"` and `"majority"` are not allowed here, and `"any"` selects all replicas.
-    /// A condition on a role is not met until the role selects at least one replica.
+    /// A role is resolved once, when the step starts or as soon as the role selects a replica.
+    /// Until then, the condition is not met.
     ///
     /// ```toml
     /// [[step]]
@@ -122,14 +123,16 @@ const STEP_KEYS: &[Key] = keys! {
 static EXPECT: Table = Table::new(
     "a key of `expect`",
     keys! {
-        /// Condition: one of these replicas is the current leader.
+        /// Condition: one of these replicas is the current leader. With `for`, that one replica must
+        /// lead without a gap.
         "leader": ValueKind::Replicas;
 
         /// Condition: none of these replicas acts as leader.
         "no-leader": ValueKind::Replicas;
 
         /// Condition: a read of a key returns a given value. The read is repeated until the step
-        /// ends.
+        /// ends. With `for`, every answered read must return the value, and the last read must be
+        /// answered.
         "value": ValueKind::Table(&VALUE);
 
         /// Condition: all these replicas have applied every slot that was committed when the step

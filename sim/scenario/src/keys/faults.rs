@@ -35,7 +35,8 @@ pub static WHEN: Table = Table::new(
         /// - `sync-dir`: Fsyncing the directory. `file` is ignored.
         "disk": ValueKind::Words(keywords!(DiskTriggerOp));
 
-        /// Restricts `between` or `disk` to files whose name starts with this prefix.
+        /// Restricts `between` or `disk` to files whose name starts with this prefix, or matches this
+        /// pattern with `*` and `?`, such as `"*.snap"`.
         ///
         /// Default: every file
         "file": ValueKind::FilePrefix;

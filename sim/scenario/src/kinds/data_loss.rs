@@ -136,7 +136,8 @@ static SECTORS: Table = Table::new(
             "sectors": COUNT,
                 bounded(1, 255, "a fault affects 1 to 255 sectors: write sectors = 1 or \"1..4\"");
 
-            /// Restricts the fault to files whose name starts with this prefix.
+            /// Restricts the fault to files whose name starts with this prefix, or matches this pattern
+            /// with `*` and `?`.
             ///
             /// Default: every file
             "files": ValueKind::FilePrefix;

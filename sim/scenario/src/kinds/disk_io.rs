@@ -132,8 +132,8 @@ kinds! {
 }
 
 const FILES: &[Key] = keys! {
-    /// Restricts the fault to operations on files whose name starts with this prefix. Listing and
-    /// fsyncing the directory are then not affected.
+    /// Restricts the fault to operations on files whose name starts with this prefix, or matches this
+    /// pattern with `*` and `?`. Listing and fsyncing the directory are then not affected.
     ///
     /// Default: the whole disk
     "files": ValueKind::FilePrefix;

@@ -3,8 +3,8 @@
 use synod_adapter::reads::ReadMode;
 
 use super::*;
-use crate::fault::ReplicaTarget;
 use crate::reads::DEFAULT_STALENESS;
+use crate::select::ReplicaSelection;
 
 kinds! {
     /// Sends the operation of the next `invoke` step to one replica.
@@ -22,9 +22,11 @@ static TABLE: Table = Table::new(
     "a key of `invoke`",
     keys! {
         /// The replica that gets every attempt of the operation. The client follows no redirect.
+        /// A role such as `"follower"` is resolved when the step starts, and stands for the first
+        /// replica that it selects. If it selects none, a step with `expect` fails.
         ///
         /// Default: the client looks for the leader
-        "replica": ValueKind::Replica;
+        "replica": ValueKind::Replicas;
 
         /// The guarantee with which `replica` serves a `get` from its own state, as in
         /// `workload.read-mix`.
@@ -55,10 +57,25 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
             "`read` requires `replica`",
             "name the replica that serves the read: replica = \"r2\"",
         )
+    } else if fault.selections().iter().any(is_several) {
+        (
+            "`replica` selects several replicas",
+            "write one name or a role: replica = \"r2\", or replica = \"follower\"",
+        )
     } else {
         return;
     };
     steps.report(place.clone(), title, "conflicting or missing keys", help);
+}
+
+fn is_several(selection: &ReplicaSelection) -> bool {
+    match selection {
+        ReplicaSelection::Nodes(nodes) => nodes.len() > 1,
+        ReplicaSelection::Count(count) => count.max() > 1,
+        ReplicaSelection::All | ReplicaSelection::Core => true,
+        ReplicaSelection::Minority | ReplicaSelection::Majority => true,
+        _ => false,
+    }
 }
 
 fn conflict(fault: &FaultTemplate, context: &StepContext<'_>) -> Option<Conflict> {
@@ -97,9 +114,7 @@ fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let read = fault
         .get::<Option<_>>("read")
         .map(|word| mode(word, staleness));
-    if let ReplicaTarget::Nodes(nodes) = fault.get("replica")
-        && let [node] = nodes[..]
-    {
+    if let [node, ..] = host.targets()[..] {
         host.count(
             node,
             format_args!("the next operation goes to this replica only"),

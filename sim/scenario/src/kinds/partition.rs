@@ -4,14 +4,16 @@ use super::*;
 use crate::fault::{Partition, PartitionShape, Side};
 use crate::fault_form::{ClientAssignment, PartitionForm};
 use crate::fault_spec::{fewer, fewer_of};
+use crate::internal::{split_direction, with_direction};
 use crate::keys::SHAPES;
+use crate::lint::faults::is_same_replica;
 use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
 use crate::value::name;
 
 kinds! {
     /// Cuts network links. Messages on a cut link are lost, including those in flight.
     ///
-    /// Write exactly one of `shape` and `groups`. `partition = "halves"` is short for
+    /// Write `shape`, or `groups`, or `from` and `to`. `partition = "halves"` is short for
     /// `partition = { shape = "halves" }`.
     ///
     /// ```toml
@@ -26,6 +28,7 @@ kinds! {
         lint: |fault, lint| {
             lint.shapes(fault.partition());
             lint.parted_clients(fault.partition());
+            lint.equal_sides(fault.partition());
         },
         start: |fault, host| host.apply(Operation::Cut(fault.get("partition"))),
         simpler: simpler,
@@ -58,8 +61,20 @@ const PARTITION_KEYS: &[Key] = keys! {
 
     /// Two or more explicit sides that cannot reach each other, such as
     /// `[["leader", "c1"], ["others", "c2"]]`. A replica or client that is on no side keeps all its
-    /// links.
+    /// links. A replica that several sides select belongs to the side with the narrowest such
+    /// selection, or else to the first, so `[["all"], ["r1"]]` cuts off `r1`. With
+    /// `shape = "one-way"` and two sides, only messages from the first side to the second are lost.
     "groups": ValueKind::Groups;
+
+    /// The replicas whose messages to `to` are lost. The opposite direction works.
+    ///
+    /// Default: every replica, if `to` is set
+    "from": ValueKind::Replicas;
+
+    /// The replicas that get no messages from `from`.
+    ///
+    /// Default: every replica, if `from` is set
+    "to": ValueKind::Replicas;
 
     /// All replicas, in the order in which they fill the positions of the shape; the first is the
     /// hub or the bridge. Requires a fixed cluster size and a single `shape` other than `halves`
@@ -78,19 +93,19 @@ const PARTITION_KEYS: &[Key] = keys! {
 
 impl StepConverter<'_> {
     fn check_partition(&mut self, form: &PartitionForm, place: &Range<usize>) {
-        if form.shape.is_some() == form.groups.is_some() {
+        if form.shape.is_some() == form.groups.is_some() && !form.is_one_way() {
             self.report(
                 place.clone(),
                 "a partition needs exactly one of `shape` and `groups`",
                 "neither key, or both",
-                "write { shape = \"halves\" } or { groups = [[\"leader\", \"c1\"], [\"others\"]] }",
+                "write { shape = \"halves\" }, { groups = [[\"leader\", \"c1\"], [\"others\"]] } or \
+                 { from = \"leader\", to = \"r2\" }",
             );
         }
         if let Some(groups) = &form.groups {
-            self.check_groups(groups, place);
+            self.check_groups(groups, form.is_one_way(), place);
         }
-        let cuts = form.shape.as_ref().map_or(&[][..], |shape| &shape.0);
-        self.check_order(form, cuts, place);
+        self.check_order(form, shapes(form), place);
     }
 
     /// Checks that `order` and `clients` are consistent with each other and with the shape.
@@ -144,7 +159,11 @@ impl StepConverter<'_> {
         }
     }
 
-    fn check_groups(&mut self, groups: &[Vec<SideMember>], place: &Range<usize>) {
+    fn check_groups(&mut self, groups: &[Vec<SideMember>], is_one_way: bool, place: &Range<usize>) {
+        if is_one_way && groups.len() > 2 {
+            let help = "write the senders and the receivers: groups = [[\"leader\"], [\"r2\", \"c1\"]]";
+            self.report(place.clone(), "a `one-way` partition has two sides", "too many sides", help);
+        }
         if groups.len() < 2 || groups.iter().any(Vec::is_empty) {
             self.report(
                 place.clone(),
@@ -155,7 +174,7 @@ impl StepConverter<'_> {
         }
         let mut seen: Vec<&SideMember> = Vec::new();
         for member in groups.iter().flatten() {
-            if seen.contains(&member) {
+            if seen.contains(&member) && !is_one_way {
                 self.report(
                     place.clone(),
                     "a replica or client appears twice in a partition",
@@ -209,6 +228,28 @@ impl FaultLint<'_> {
         }
     }
 
+    /// Warns if all sides select the same replicas.
+    fn equal_sides(&mut self, form: &PartitionForm) {
+        let is_everyone = |member: &SideMember| match member {
+            SideMember::Replicas(ReplicaSelection::Voters) => self.has_fixed_members,
+            other => *other == SideMember::Replicas(ReplicaSelection::All),
+        };
+        let is_equal = match form.groups.as_deref() {
+            Some([from, to]) if form.is_one_way() => matches!(
+                (&from[..], &to[..]),
+                ([SideMember::Replicas(from)], [SideMember::Replicas(to)]) if is_same_replica(from, to)
+            ),
+            Some(groups @ [_, _, ..]) => groups.iter().flatten().all(is_everyone),
+            _ => false,
+        };
+        if is_equal {
+            self.warn(
+                "the partition cuts no link, because its sides are the same replicas",
+                "write different sides, such as \"leader\" and \"others\"",
+            );
+        }
+    }
+
     fn parted_clients(&mut self, form: &PartitionForm) {
         let members: Vec<&SideMember> = form.groups.iter().flatten().flatten().collect();
         if !members.is_empty() && members.iter().all(|it| matches!(it, SideMember::Client(_))) {
@@ -237,15 +278,17 @@ impl FaultLint<'_> {
 }
 
 fn shapes(form: &PartitionForm) -> &[PartitionShape] {
-    form.shape.as_ref().map_or(&[], |shape| &shape.0)
+    let shape = form.shape.as_ref().filter(|_| !form.is_one_way());
+    shape.map_or(&[], |shape| &shape.0)
 }
 
 fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {
     let with = |partition| fault.with("partition", &partition);
     match fault.get("partition") {
-        Partition::Groups(sides) => {
-            let smaller = smaller_sides(&sides).into_iter();
-            smaller.map(Partition::Groups).map(with).collect()
+        Partition::Groups(stored) => {
+            let (sides, is_one_way) = split_direction(&stored);
+            let smaller = smaller_sides(sides).into_iter();
+            smaller.map(|it| with(with_direction(it, is_one_way))).collect()
         }
         Partition::Cut {
             cut,
@@ -294,12 +337,16 @@ fn smaller_sides(sides: &[Side]) -> Vec<Vec<Side>> {
 fn restrict(fault: &mut FaultSpec, renumber: &Renumber<'_>) -> bool {
     let mut partition = fault.get("partition");
     let cuts_links = match &mut partition {
-        Partition::Groups(sides) => {
-            for side in sides.iter_mut() {
+        Partition::Groups(stored) => {
+            let (sides, is_one_way) = split_direction(stored);
+            let mut sides = sides.to_vec();
+            for side in &mut sides {
                 side.replicas.retain_mut(|who| who.restrict(renumber));
             }
             sides.retain(|side| !side.replicas.is_empty() || !side.clients.is_empty());
-            sides.len() > 1
+            let count = sides.len();
+            partition = with_direction(sides, is_one_way);
+            count > 1
         }
         Partition::Cut { cut, order, .. } => {
             *order = renumber(order);

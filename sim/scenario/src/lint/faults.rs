@@ -9,6 +9,7 @@ use crate::fault::DiskTriggerOp;
 use crate::fault_form::WhenForm;
 use crate::fault_template::FaultTemplate;
 use crate::form::{FileForm, Maybe};
+use crate::internal::TRIGGERED_SELECTION;
 use crate::kinds::Trait;
 use crate::model::is_unlimited;
 use crate::problem::{Problem, Source};
@@ -58,6 +59,14 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     let rolls_back = faults
         .iter()
         .any(|it| matches!(it.fault, FaultForm::Rollback(_)));
+    let steps = file.step.iter().flat_map(|it| {
+        it.get_ref()
+            .clone()
+            .take_faults()
+            .into_iter()
+            .map(move |(.., fault)| fault.qualified(it.get_ref().qualifiers.clone()))
+    });
+    let has_script_trigger = { steps }.any(|it| it.template().has_trigger());
     for written in faults {
         let mut lint = FaultLint {
             source,
@@ -65,6 +74,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             largest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::max),
             fewest_clients: workload.map_or(0, |it| workload::clients(it).min()),
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
+            has_fixed_members,
             has_old_software: file.cluster.version.is_some() || rolls_back,
             is_adaptive: file
                 .subject
@@ -74,6 +84,10 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             warnings,
         };
         let fault = written.fault.template();
+        lint.triggered(
+            &fault,
+            has_script_trigger || fault.has_trigger() || written.when.is_some(),
+        );
         lint.targets(&fault);
         if has_fixed_members {
             lint.victim_count(&fault);
@@ -91,6 +105,7 @@ pub(crate) struct FaultLint<'a> {
     pub largest_cluster: i64,
     pub fewest_clients: i64,
     has_damage_budget: bool,
+    pub has_fixed_members: bool,
     pub has_old_software: bool,
     pub is_adaptive: bool,
     pub place: Range<usize>,
@@ -135,6 +150,15 @@ impl FaultLint<'_> {
                 "the fault budget protects `last-holder`",
                 "the last copy of a committed value is never corrupted within the budget: write \
                  budget = \"none\" in [nemesis]",
+            );
+        }
+    }
+
+    fn triggered(&mut self, fault: &FaultTemplate, can_fire: bool) {
+        if !can_fire && fault.selections().contains(&TRIGGERED_SELECTION) {
+            self.warn(
+                "`triggered` selects no replica, because no step has a trigger",
+                "add `when` to this fault or to an earlier step",
             );
         }
     }
@@ -193,7 +217,7 @@ impl FaultLint<'_> {
     }
 }
 
-fn is_same_replica(from: &ReplicaSelection, to: &ReplicaSelection) -> bool {
+pub(crate) fn is_same_replica(from: &ReplicaSelection, to: &ReplicaSelection) -> bool {
     match (from, to) {
         (ReplicaSelection::Leader, ReplicaSelection::Leader) => true,
         (ReplicaSelection::Nodes(from), ReplicaSelection::Nodes(to)) => {

@@ -11,6 +11,7 @@ use toml::Spanned;
 
 use super::faults::written;
 use crate::form::{FileForm, Maybe};
+use crate::internal::lifted_assumptions;
 use crate::kinds::Trait;
 use crate::model::{FaultForm, Scenario};
 use crate::plan::draw::engine_settings;
@@ -79,6 +80,19 @@ pub(crate) fn check(
         let unmet =
             |(place, demand): &(Range<usize>, _)| unmet_demand(place.clone(), *demand, bounds);
         warnings.extend(demands.iter().filter_map(unmet));
+    } else if let Some(key) = beyond
+        && let Some(fault) = scenario.faults().find(|it| it.exceeds_model_of(subject))
+        && let Some(lifted) = lifted_assumptions(subject)
+    {
+        warnings.push(Problem::at(
+            key.span(),
+            format!("`beyond-fault-model` also turns off {lifted}"),
+            "a correct engine can fail",
+            format!(
+                "to add only `{}`, remove this key, and declare that the engine tolerates it",
+                fault.verb()
+            ),
+        ));
     }
     warnings
 }

@@ -13,6 +13,7 @@ use crate::fault::{
 use crate::fault_form::{ClientAssignment, ClientShare, PartitionForm, WhenForm};
 use crate::fault_spec::{FaultSpec, Value};
 use crate::fault_template::Options;
+use crate::internal::{TRIGGERED, TRIGGERED_SELECTION, is_triggered, with_direction};
 use crate::kinds::Trait;
 use crate::plan::rng::PlanStream;
 use crate::select::{ReplicaSelection, SideMember};
@@ -78,6 +79,7 @@ impl Targets<'_> {
     /// Resolves a selector to a list of replicas, or to a role.
     fn resolve(&self, select: &ReplicaSelection, die: &mut PlanStream<'_>) -> ReplicaTarget {
         match select {
+            _ if *select == TRIGGERED_SELECTION => TRIGGERED,
             ReplicaSelection::All => ReplicaTarget::Nodes(self.all.to_vec()),
             ReplicaSelection::Any => ReplicaTarget::Nodes(die.sample(self.all, 1)),
             ReplicaSelection::Leader => ReplicaTarget::Leader,
@@ -141,7 +143,7 @@ impl Targets<'_> {
                     .filter(|who| *who != ReplicaTarget::Nodes(Vec::new()))
             }
             by_accepts @ (ReplicaTarget::Acknowledgers(_) | ReplicaTarget::Laggards(_)) => {
-                Some(by_accepts)
+                Some(by_accepts).filter(|it| !is_triggered(it))
             }
             // These roles may resolve to a replica that is no victim. Within the budget, a value
             // either has another copy, or its last holder is no victim.
@@ -170,7 +172,7 @@ impl Targets<'_> {
     }
 
     fn partition(&self, form: &PartitionForm, die: &mut PlanStream<'_>) -> Option<Partition> {
-        if let Some(Choice(cuts)) = &form.shape {
+        if let (Some(Choice(cuts)), None) = (&form.shape, &form.groups) {
             let cuts: Vec<PartitionShape> = cuts
                 .iter()
                 .copied()
@@ -198,21 +200,31 @@ impl Targets<'_> {
             for member in members {
                 match member {
                     SideMember::Client(client) => side.clients.push(*client),
-                    SideMember::Replicas(select) => {
+                    SideMember::Replicas(select) if !form.is_one_way() => {
                         side.replicas.push(self.resolve_without_draw(select))
                     }
+                    SideMember::Replicas(select) => match self.resolve_link_end(select, die) {
+                        // A reproducer lists the names of a side one by one.
+                        ReplicaTarget::Nodes(nodes) => {
+                            let each = nodes.into_iter().map(|it| ReplicaTarget::Nodes(vec![it]));
+                            side.replicas.extend(each);
+                        }
+                        role => side.replicas.push(role),
+                    },
                 }
             }
             side
         };
-        let sides = form.groups.iter().flatten().map(side).collect();
-        Some(Partition::Groups(sides))
+        let sides = Vec::from_iter(form.groups.iter().flatten().map(side));
+        // A cluster of one or two has an empty minority.
+        (!sides.contains(&Side::default())).then(|| with_direction(sides, form.is_one_way()))
     }
 
     /// Resolves a selector without randomness. A selector that would need a draw, such as `any`,
     /// matches all replicas.
     pub fn resolve_without_draw(&self, select: &ReplicaSelection) -> ReplicaTarget {
         match select {
+            _ if *select == TRIGGERED_SELECTION => TRIGGERED,
             ReplicaSelection::All
             | ReplicaSelection::Any
             | ReplicaSelection::Minority

@@ -10,6 +10,7 @@ use synod_reports::markers::SOMETIMES;
 use crate::client_step_form::SlotRange;
 use crate::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side, Trigger};
 use crate::fault_spec::{FaultSpec, Value};
+use crate::internal::{is_triggered, split_direction};
 use crate::key_types::ValueKind;
 use crate::message_kinds::ANY;
 use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, word};
@@ -136,6 +137,9 @@ pub(super) fn format_entries(spec: &FaultSpec) -> Vec<String> {
         let text = format_value(key.unwrap_or(&spec.kind.key).kind, value);
         match value {
             Value::Partition(_) | Value::Timing(_) => text,
+            Value::Replicas(_) if *name == "replica" => {
+                format!("{name} = {}", text.trim_matches(['[', ']']))
+            }
             _ => format!("{name} = {text}"),
         }
     };
@@ -152,9 +156,6 @@ fn format_value(kind: ValueKind, value: &Value) -> String {
         (Value::Word(word), _) => quoted(word),
         (Value::Text(text), _) => quoted(text),
         (Value::Names(kinds), _) => format_kinds(kinds),
-        (Value::Replicas(ReplicaTarget::Nodes(one)), ValueKind::Replica) => {
-            join(one.iter().map(|node| format!("\"{node}\"")))
-        }
         (Value::Replicas(who), _) => format_selector(who),
         (Value::Partition(partition), _) => format_partition(partition),
         (Value::Timing(boundary), _) => format_crash_boundary(boundary),
@@ -171,7 +172,15 @@ fn format_kinds(kinds: &[String]) -> String {
 
 fn format_partition(partition: &Partition) -> String {
     match partition {
-        Partition::Groups(sides) => format!("groups = [{}]", join(sides.iter().map(side))),
+        Partition::Groups(stored) => {
+            let (sides, is_one_way) = split_direction(stored);
+            let shape = if is_one_way {
+                "shape = \"one-way\", "
+            } else {
+                ""
+            };
+            format!("{shape}groups = [{}]", join(sides.iter().map(side)))
+        }
         Partition::Cut {
             cut,
             order,
@@ -192,19 +201,10 @@ fn side(side: &Side) -> String {
     let mut members: Vec<String> = Vec::new();
     for who in &side.replicas {
         match who {
-            ReplicaTarget::All => members.push("\"all\"".into()),
-            ReplicaTarget::Leader => members.push("\"leader\"".into()),
-            ReplicaTarget::Others => members.push("\"others\"".into()),
-            ReplicaTarget::Follower => members.push("\"follower\"".into()),
-            ReplicaTarget::Acknowledgers(_) => members.push("\"acknowledgers\"".into()),
-            ReplicaTarget::Laggards(_) => members.push("\"laggards\"".into()),
-            ReplicaTarget::LastHolder => members.push("\"last-holder\"".into()),
-            ReplicaTarget::Voters | ReplicaTarget::Learners | ReplicaTarget::Spares => {
-                members.push(format_selector(who))
-            }
             ReplicaTarget::Nodes(nodes) => {
                 members.extend(nodes.iter().map(|node| format!("\"{node}\"")))
             }
+            role => members.push(format_selector(role)),
         }
     }
     members.extend(side.clients.iter().map(|client| format!("\"{client}\"")));
@@ -213,6 +213,7 @@ fn side(side: &Side) -> String {
 
 fn format_selector(who: &ReplicaTarget) -> String {
     match who {
+        _ if is_triggered(who) => "\"triggered\"".into(),
         ReplicaTarget::All => "\"all\"".into(),
         ReplicaTarget::Leader => "\"leader\"".into(),
         ReplicaTarget::Others => "\"others\"".into(),

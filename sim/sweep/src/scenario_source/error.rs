@@ -1,6 +1,7 @@
 //! The reasons why a sweep's settings do not select runnable scenarios.
 
 use synod_reports::aliases::CHECKS;
+use synod_reports::internal::command;
 use synod_scenario::problem::LoadError;
 
 use crate::injectable_bugs::unknown_bug_message;
@@ -30,7 +31,8 @@ pub enum SourceError {
     #[error("`{0}` is not among the selected scenarios")]
     NotSelected(String),
     #[error(
-        "{0} defines {1} runs, one for each cell of its matrix: run them all with `synod sweep {0}`"
+        "{0} defines {1} runs, one for each cell of its matrix: run them all with `{sweep} {0}`",
+        sweep = command::with("sweep")
     )]
     Matrix(String, usize),
     #[error("{0} is a scenario, not a reproducer: choose a seed, such as --seed 0")]

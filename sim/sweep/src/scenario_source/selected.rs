@@ -8,6 +8,7 @@ use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::extends;
+use synod_scenario::internal::conflict_warning;
 use synod_scenario::library::{Library, resolve_with_warnings, split_cell};
 use synod_scenario::load::Loaded;
 use synod_scenario::model::Scenario;
@@ -212,6 +213,7 @@ impl SelectedScenarios {
             named.chain(suite.flat_map(|it| super::warnings_with(&self.settings, it, |_| None)));
         let mut seen = BTreeSet::new();
         let lines = warnings.map(|warning| warning.to_string());
+        let lines = self.suite.iter().filter_map(conflict_warning).chain(lines);
         lines.filter(|line| seen.insert(line.clone())).collect()
     }
 

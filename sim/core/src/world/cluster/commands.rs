@@ -6,6 +6,7 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::{CommandResult, OperatorCommand};
 use synod_adapter::process::Input;
+use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 
 use super::DynCluster;
 use crate::world::counters::Effect;
@@ -38,6 +39,12 @@ impl DynCluster<'_> {
     pub fn step_command(&mut self, node: Node, command: Command) {
         let (input, effect, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
+            Command::Snapshot(fault) if self.config.server.is_some() => {
+                self.machines[node]
+                    .admin_programs
+                    .push((AdminCommand::Snapshot, fault));
+                return self.step(node, Input::Snapshot);
+            }
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
             Command::Task(task) => return self.step(node, Input::Task(&task)),
             Command::Operator(index, fault) => {
@@ -58,6 +65,42 @@ impl DynCluster<'_> {
         }
     }
 
+    /// Collects the tasks that the server on `node` has finished. A `transfer` or `snapshot` is a
+    /// program there, and has an effect only if that succeeds.
+    pub(super) fn collect_tasks(&mut self, node: Node) {
+        self.machines.collect_tasks(node);
+        let runs_once = |(task, _): &mut (Task, TaskOutcome)| {
+            matches!(
+                task,
+                Task::Admin(AdminCommand::Snapshot | AdminCommand::Transfer(_), _)
+            )
+        };
+        for (task, outcome) in
+            Vec::from_iter(self.machines.finished_tasks.extract_if(.., runs_once))
+        {
+            let running = &mut self.machines[node].admin_programs;
+            let index = running
+                .iter()
+                .position(|it| matches!(task, Task::Admin(command, _) if command == it.0));
+            let finished = index.map(|index| running.remove(index));
+            match finished.filter(|_| outcome == TaskOutcome::Done) {
+                Some((AdminCommand::Transfer(to), fault)) => {
+                    self.ctx.count_effect(Effect::Transfer, node);
+                    if self.current_leader() == Some(to) || !self.trackers.leaders.shows_leaders() {
+                        self.trackers.requests.credit(fault);
+                    } else {
+                        self.await_leader(fault, to);
+                    }
+                }
+                Some((_, fault)) => {
+                    self.ctx.count_effect(Effect::Snapshot, node);
+                    self.trackers.requests.credit(fault);
+                }
+                None => {}
+            }
+        }
+    }
+
     /// Credits `fault` if `node` campaigns within the minimum election timeout.
     fn await_leader(&mut self, fault: FaultNumber, node: Node) {
         let deadline = self.ctx.now + self.config.min_election_timeout();
@@ -73,6 +116,13 @@ impl DynCluster<'_> {
             self.step_operator_command(node, index);
             return;
         };
+        if self.config.server.is_some() {
+            self.machines[node]
+                .admin_programs
+                .push((AdminCommand::Transfer(to), fault));
+            self.step_operator_command(node, index);
+            return;
+        }
         let sent = self.ctx.counters.costs.messages;
         if self.step_operator_command(node, index) == Some(CommandResult::Refused) {
             transfer::schedule_retry(self, fault);

@@ -27,6 +27,7 @@ impl DynCluster<'_> {
                 windows.booted(node);
             }
             self.trackers.sometimes.expire(node);
+            self.trackers.leaders.resigned(node);
             self.step(node, Input::Boot { entropy });
         }
     }

@@ -42,7 +42,7 @@ impl DynCluster<'_> {
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
         if self.config.server.is_some() {
-            self.machines.collect_tasks(node);
+            self.collect_tasks(node);
         }
         if self.storage_checks.injected.has_divergence() {
             divergence::follow(self, node);
@@ -117,7 +117,7 @@ impl DynCluster<'_> {
         let now = machine.read_clocks(&mut self.ctx, self.config.subject, node);
         let command = match input {
             Input::Campaign => Some(Effect::Campaign),
-            Input::Snapshot => Some(Effect::Snapshot),
+            Input::Snapshot if self.config.server.is_none() => Some(Effect::Snapshot),
             Input::Disk {
                 result: Err(error), ..
             } => {

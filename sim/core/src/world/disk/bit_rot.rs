@@ -16,6 +16,7 @@ use super::memory::{LINE, WORD};
 use super::sector::{
     CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of, words_in,
 };
+use crate::world::file_selector::selects;
 
 /// The number of non-zero sectors that form the tail of a file.
 const TAIL_SECTORS: usize = 4;
@@ -204,17 +205,17 @@ impl Disk {
     }
 
     /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable
-    /// name starts with `prefix`.
+    /// name matches `selector`.
     pub(super) fn corruptible_sectors(
         &self,
-        prefix: &str,
+        selector: &str,
         which: fn(&Sector) -> bool,
     ) -> Vec<SectorLocation> {
         let files = self
             .directory
             .durable
             .iter()
-            .filter(|(name, _)| name.as_bytes().starts_with(prefix.as_bytes()));
+            .filter(|(name, _)| selects(selector, *name));
         let sound = |(name, file)| {
             let settled = self
                 .file(file)

@@ -6,6 +6,7 @@ use synod_check::trace::event::Event;
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::{FaultSite, Topic};
 use synod_scenario::fault::CrashTiming;
+use synod_scenario::internal::is_triggered;
 
 use super::Lifecycle;
 use super::losses::{count_lost_data, count_torn_writes};
@@ -67,8 +68,27 @@ impl Lifecycle<'_, '_> {
 
     pub fn crash_in_step(&mut self, node: Node, crash: TriggeredCrash) {
         self.ctx.count_effect(crash.effect, node);
-        let pending = &mut self.machines[node].pending_crashes;
-        pending.retain(|other| other.fault != crash.fault);
+        let active = self
+            .nemesis
+            .active
+            .iter()
+            .find(|it| it.number == crash.fault);
+        let triggered = active
+            .map(|it| &it.fault)
+            .filter(|it| it.trigger().is_some());
+        if triggered.is_some() {
+            let plan = &self.config.plan;
+            self.trackers.triggered = self.trackers.on_trigger(plan, crash.fault, Some(node));
+        }
+        let hits_only_the_first = triggered.is_some_and(|it| it.any_target(is_triggered));
+        for disarmed in self
+            .config
+            .replicas()
+            .filter(|it| *it == node || hits_only_the_first)
+        {
+            let pending = &mut self.machines[disarmed].pending_crashes;
+            pending.retain(|other| other.fault != crash.fault);
+        }
         self.crash_until_fault_ends(node, crash.kind, crash.fault);
     }
 

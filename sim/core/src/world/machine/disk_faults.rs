@@ -7,6 +7,7 @@ use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 
 use crate::world::context::Context;
 use crate::world::disk::{DeviceOutcome, Ticket};
+use crate::world::file_selector::selects;
 use crate::world::leaked_files::RETRIED_WITHIN;
 use crate::world::scheduled_event::{OpKind, PendingDiskOp};
 
@@ -38,16 +39,13 @@ impl DiskFaults {
     }
 }
 
-/// The prefix of the files that a fault affects. An empty one stands for the whole disk.
+/// The prefix or pattern of the files that a fault affects. An empty one stands for the whole disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct FileClass(pub String);
 
 impl FileClass {
     fn includes(&self, op: &PendingDiskOp) -> bool {
-        self.0.is_empty()
-            || op
-                .file
-                .is_some_and(|file| file.as_str().starts_with(&self.0))
+        self.0.is_empty() || op.file.is_some_and(|file| selects(&self.0, file))
     }
 }
 

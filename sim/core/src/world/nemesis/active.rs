@@ -40,8 +40,8 @@ pub(crate) struct ActiveFault {
     pub trigger: Option<(Trigger, usize)>,
     /// The matches of that condition at each replica, or under `None` at all replicas together.
     pub matches: BTreeMap<Option<Node>, usize>,
-    /// Whether the trigger of a [`Fault::Before`] has fired, so that the fault is about to start.
-    pub has_fired: bool,
+    /// The replica that has fired the trigger of a [`Fault::Before`], which is then about to start.
+    pub fired_by: Option<Node>,
 }
 
 impl ActiveFault {
@@ -64,7 +64,7 @@ impl ActiveFault {
             drift: None,
             copies: BTreeMap::new(),
             at_end: Vec::new(),
-            has_fired: false,
+            fired_by: None,
         }
     }
 

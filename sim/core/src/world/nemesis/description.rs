@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use synod_adapter::assumptions::Clocks;
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_scenario::fault::{Fault, Trigger};
+use synod_scenario::internal::is_file_pattern;
 use synod_scenario::value::name;
 
 use super::ActiveFault;
@@ -75,6 +76,7 @@ impl Display for FaultDescription<'_> {
 fn describe_trigger(trigger: &Trigger) -> String {
     let files = |prefix: &str| match prefix {
         "" => String::new(),
+        pattern if is_file_pattern(pattern) => format!(" of {pattern}"),
         prefix => format!(" of {prefix}*"),
     };
     if let Some(name) = trigger.sometimes() {

@@ -3,6 +3,7 @@
 
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
+use synod_scenario::internal::split_direction;
 use synod_scenario::plan::Plan;
 
 use crate::world::scheduled_event::Port;
@@ -65,20 +66,35 @@ pub(crate) fn ports_cut_by(
             );
         }
     };
-    let mut groups: Vec<Vec<Port>> = Vec::new();
-    for side in sides {
+    let (sides, is_one_way) = split_direction(sides);
+    // Each port, the number of replicas in the role that selects it, and its side.
+    let mut claims: Vec<(Port, usize, usize)> = Vec::new();
+    for (index, side) in sides.iter().enumerate() {
         let clients = side.clients.iter();
-        let mut group: Vec<Port> = clients.map(|it| Port(u16::from(replicas) + it.0)).collect();
+        claims.extend(clients.map(|it| (Port(u16::from(replicas) + it.0), 1, index)));
         for target in &side.replicas {
-            group.extend(resolve(target).into_iter().map(Port::from));
+            let nodes = resolve(target);
+            let is_named = matches!(target, ReplicaTarget::Nodes(_));
+            let width = if is_named { 1 } else { nodes.len() };
+            claims.extend(nodes.into_iter().map(|it| (it.into(), width, index)));
         }
-        // A port that is on several sides belongs to the first of them.
-        group.retain(|port| !groups.iter().any(|earlier| earlier.contains(port)));
-        group.sort_unstable();
-        group.dedup();
-        groups.push(group);
     }
-    between(&groups, replicas)
+    claims.sort_unstable();
+    if !is_one_way {
+        claims.dedup_by_key(|(port, ..)| *port);
+    }
+    let mut groups = vec![Vec::new(); sides.len()];
+    for (port, _, index) in claims {
+        groups[index].push(port);
+        groups[index].dedup();
+    }
+    let mut links = between(&groups, replicas);
+    if is_one_way {
+        links.retain(|(from, to)| from != to && groups[0].contains(from) && groups[1].contains(to));
+        links.sort_unstable();
+        links.dedup();
+    }
+    links
 }
 
 /// Returns the links that the shape `cut` cuts.

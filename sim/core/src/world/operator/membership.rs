@@ -4,11 +4,10 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::{Member, MembershipChange, OperatorCommand};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Reconfiguration, ReplicaTarget};
-use synod_scenario::plan::ExpectedConfiguration;
 
 use super::commands::CommandSender;
 use super::goal::{Goal, GoalEdit, nodes_of};
-use super::log::DiskIdentity;
+use super::log::{DiskIdentity, MembershipLog};
 
 use super::versions::Upgrades;
 use crate::world::budget::Budget;
@@ -176,31 +175,23 @@ impl MemberChanges {
         }
     }
 
-    /// Returns whether the cluster has the `expected` configuration. Members count only once their
-    /// change is complete and none of them is wiped or about to be.
-    pub fn has_configuration(
+    /// Returns whether the cluster has these voters and learners, where `None` matches any. Members
+    /// count only once their change is complete and none of them is wiped or about to be.
+    pub fn has_members(
         &self,
-        cluster: &mut DynCluster<'_>,
-        expected: &ExpectedConfiguration,
+        log: &MembershipLog,
+        voters: Option<&[Node]>,
+        learners: Option<&[Node]>,
     ) -> bool {
-        let mut resolve = |who: &Option<ReplicaTarget>| {
-            Some(cluster.targets().resolve_leader_candidates(who.as_ref()?))
-        };
-        let (voters, learners) = (resolve(&expected.voters), resolve(&expected.learners));
-        let log = &cluster.membership.log;
         let latest = log.latest();
         let is_settled =
             |member: Member| log.holds(member) && !self.awaits_replacement(member.node);
-        let matches = |nodes: Option<Vec<Node>>, members| {
+        let matches = |nodes: Option<&[Node]>, members| {
             nodes.is_none_or(|nodes| {
                 nodes == nodes_of(members) && log.is_complete() && latest.members().all(is_settled)
             })
         };
-        matches(voters, &latest.voters)
-            && matches(learners, &latest.learners)
-            && expected
-                .version
-                .is_none_or(|version| version == latest.version)
+        matches(voters, &latest.voters) && matches(learners, &latest.learners)
     }
 }
 

@@ -194,7 +194,7 @@ impl MembershipMonitor {
             OperatorCommand::TransferLeadership(to) => {
                 let until = ctx.now + config.min_election_timeout();
                 self.transfer = Some((*to, until));
-                if !is_retry {
+                if !is_retry && config.server.is_none() {
                     ctx.count_effect(Effect::Transfer, node);
                 }
             }

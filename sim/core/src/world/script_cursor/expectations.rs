@@ -5,6 +5,7 @@ use synod_linearizability::history::operation::Text;
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::Expectation;
 
+use super::leadership::{acting_leader, claims_leadership};
 use super::{Running, exposes_role, quantified_replicas};
 use crate::world::clients::client::{Purpose, RequestParameters};
 use crate::world::cluster::DynCluster;
@@ -13,13 +14,21 @@ use crate::world::operator::Operator;
 use crate::world::script_messages::Observed;
 
 impl Running {
-    /// Resolves the replicas of an expectation that would hold for an empty set, until there are
-    /// some. Returns false while a role selects none, unless the engine does not expose that role.
+    /// Resolves each role of an expectation, until it selects some replicas. Returns false while the
+    /// expectation would hold for an empty role, unless the engine does not expose that role.
     pub fn select_replicas(
         &mut self,
         cluster: &mut DynCluster<'_>,
         expectation: &Expectation,
     ) -> bool {
+        let unquantified = match expectation {
+            Expectation::Leader(among) => Some((among, &mut self.nodes)),
+            Expectation::Configuration(it) => it.voters.as_ref().zip(Some(&mut self.voters)),
+            _ => None,
+        };
+        if let Some((target, nodes)) = unquantified.filter(|(_, nodes)| nodes.is_empty()) {
+            *nodes = cluster.targets().resolve_leader_candidates(target);
+        }
         let Some(target) = quantified_replicas(expectation).filter(|_| self.nodes.is_empty())
         else {
             return true;
@@ -48,15 +57,10 @@ impl Running {
         let has_leader = cluster.config.subject.has_leader();
         match expectation {
             Expectation::Leader(among) => {
-                let candidates = cluster.targets().resolve_leader_candidates(among);
-                let holds = if let Some(voter) = cluster.membership.sole_voter() {
-                    candidates.contains(&voter) && cluster.machines[voter].is_serving()
-                } else if has_leader {
-                    let latest = cluster.trackers.leaders.latest();
-                    latest
-                        .is_some_and(|it| candidates.contains(&it) && cluster.is_active_leader(it))
+                let holds = if has_leader || cluster.membership.sole_voter().is_some() {
+                    acting_leader(cluster).is_some_and(|it| self.accepts_leader(cluster, it))
                 } else {
-                    candidates.iter().any(|node| cluster.machines[*node].runs())
+                    self.nodes.iter().any(|node| cluster.machines[*node].runs())
                 };
                 if holds && *among != ReplicaTarget::Others {
                     cluster.trackers.leaders.expected = cluster.current_leader();
@@ -64,10 +68,8 @@ impl Running {
                 Some(holds)
             }
             Expectation::NoLeader(_) if !has_leader => Some(true),
-            Expectation::NoLeader(among) => {
-                let candidates = cluster.targets().resolve_leader_candidates(among);
-                let leads = |node: &Node| cluster.is_active_leader(*node);
-                Some(!candidates.iter().any(leads))
+            Expectation::NoLeader(_) => {
+                Some(!self.nodes.iter().any(|it| claims_leadership(cluster, *it)))
             }
             Expectation::Value { key, is } => {
                 let holds = self.read.as_ref().map(|value| value == is);
@@ -85,7 +87,11 @@ impl Running {
             }
             Expectation::Ready(_) => Some(cluster.machines.are_serving(&self.nodes)),
             Expectation::Configuration(expected) => {
-                Some(operator.members.has_configuration(cluster, expected))
+                let voters = expected.voters.as_ref().map(|_| &self.voters[..]);
+                let learners = expected.learners.as_ref().map(|_| &self.nodes[..]);
+                let log = &cluster.membership.log;
+                let has_version = expected.version.is_none_or(|it| it == log.latest().version);
+                Some(has_version && operator.members.has_members(log, voters, learners))
             }
             Expectation::Operations(count) => Some(cluster.clients.acknowledged >= *count),
             Expectation::Lag {
@@ -97,6 +103,13 @@ impl Running {
                 None => expired.then_some(true),
             },
         }
+    }
+
+    /// Returns whether `leader` is among the step's replicas, and has replaced none of them.
+    fn accepts_leader(&mut self, cluster: &DynCluster<'_>, leader: Node) -> bool {
+        // If no message shows a leader, then any replica that answers a client counts as one.
+        let is_known = cluster.trackers.leaders.shows_leaders();
+        self.nodes.contains(&leader) && (!is_known || *self.leader.get_or_insert(leader) == leader)
     }
 
     fn lagging(&self, cluster: &DynCluster<'_>) -> Vec<String> {

@@ -4,9 +4,11 @@
 use synod_adapter::ids::Node;
 use synod_check::trace::event::Outcome;
 use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::internal::is_triggered;
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan};
 
-use super::{Running, quantified_replicas};
+use super::Running;
+use super::leadership::claims_leadership;
 use crate::world::cluster::DynCluster;
 use crate::world::machine::State;
 use crate::world::operator::goal::nodes_of;
@@ -26,9 +28,10 @@ pub(super) fn of_outcome(plan: &Plan, permitted: &[ExpectedOutcome], outcome: &O
     format!("expected {}{why}", describe_permitted(permitted))
 }
 
-/// Explains why the role in `expectation` selects no replica.
-pub(super) const fn of_empty_role(expectation: &Expectation) -> &'static str {
-    match quantified_replicas(expectation) {
+/// Explains why `role` selects no replica.
+pub(super) const fn of_empty_role(role: Option<&ReplicaTarget>) -> &'static str {
+    match role {
+        Some(role) if is_triggered(role) => "no trigger of a step has fired",
         Some(ReplicaTarget::Leader) => "no replica has been leader",
         Some(ReplicaTarget::Follower) => "no voter other than the leader is running",
         Some(ReplicaTarget::Others) => "the leader is the only replica",
@@ -50,15 +53,15 @@ pub(super) fn of_replicas(cluster: &DynCluster<'_>) -> String {
 
 /// Explains why `expectation` does not hold now.
 pub(super) fn of_condition(
-    cluster: &mut DynCluster<'_>,
+    cluster: &DynCluster<'_>,
     step: &Running,
     expectation: &Expectation,
 ) -> String {
     match expectation {
-        Expectation::Leader(among) => of_leader(cluster, among),
-        Expectation::NoLeader(among) => {
-            let mut leaders = cluster.targets().resolve_leader_candidates(among);
-            leaders.retain(|node| cluster.is_active_leader(*node));
+        Expectation::Leader(_) => of_leader(cluster, step),
+        Expectation::NoLeader(_) => {
+            let mut leaders = step.nodes.clone();
+            leaders.retain(|node| claims_leadership(cluster, *node));
             format!("{} recently acted as leader", format_nodes(&leaders))
         }
         Expectation::Value { .. } => format!(
@@ -92,15 +95,10 @@ pub(super) fn of_condition(
             _ => "that is too many".to_owned(),
         },
         Expectation::Configuration(expected) => {
-            let latest = cluster.membership.log.latest().clone();
-            let mut differs = |target: &Option<ReplicaTarget>, members| {
-                target.as_ref().is_some_and(|it| {
-                    cluster.targets().resolve_leader_candidates(it) != nodes_of(members)
-                })
-            };
-            let why = if differs(&expected.voters, &latest.voters) {
+            let latest = cluster.membership.log.latest();
+            let why = if expected.voters.is_some() && step.voters != nodes_of(&latest.voters) {
                 "the voters differ"
-            } else if differs(&expected.learners, &latest.learners) {
+            } else if expected.learners.is_some() && step.nodes != nodes_of(&latest.learners) {
                 "the learners differ"
             } else if expected.version.is_some_and(|it| it != latest.version) {
                 "the version differs"
@@ -112,17 +110,20 @@ pub(super) fn of_condition(
     }
 }
 
-fn of_leader(cluster: &mut DynCluster<'_>, among: &ReplicaTarget) -> String {
-    let candidates = cluster.targets().resolve_leader_candidates(among);
+fn of_leader(cluster: &DynCluster<'_>, step: &Running) -> String {
+    let candidates = &step.nodes;
     let replicas = of_replicas(cluster);
     let leader = cluster
         .current_leader()
         .filter(|_| cluster.config.subject.has_leader());
+    if let Some((first, second)) = step.leader.zip(leader).filter(|(a, b)| a != b) {
+        return format!("{second} has replaced {first} as leader");
+    }
     match leader {
         _ if candidates.is_empty() => "that role selects no replica".to_owned(),
         Some(leader) if !candidates.contains(&leader) => format!(
             "the leadership has not moved to {}, and {replicas}",
-            format_nodes(&candidates)
+            format_nodes(candidates)
         ),
         Some(leader) if cluster.machines[leader].is_serving() => {
             format!("{leader} no longer acts as leader, and {replicas}")

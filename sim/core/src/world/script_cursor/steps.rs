@@ -10,7 +10,7 @@ use synod_adapter::time::Span;
 use synod_scenario::fault::{CrashTiming, Fault};
 use synod_scenario::plan::{EntryDraw, ExpectedOutcome, Verb};
 
-use super::{Phase, Running, ScriptCursor, explanation, is_client_visible};
+use super::{Phase, Running, ScriptCursor, explanation, is_client_visible, quantified_replicas};
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::faults::FaultInjector;
 use crate::world::machine::PendingCrash;
@@ -81,7 +81,10 @@ impl ScriptCursor {
             by: deadline,
             read_at: Some(ctx.now),
             read: None,
+            has_lost_read: false,
             nodes,
+            voters: Vec::new(),
+            leader: None,
             chosen: committed,
         });
     }
@@ -170,6 +173,22 @@ impl ScriptCursor {
                 // The operator polls until it has reached its goal.
                 StepStatus::complete_if(faults.cluster.membership.next_poll.is_none())
             }
+            // The operation of the next step would go to whichever replica its client prefers.
+            Verb::Inject { fault, .. }
+                if !fault.definition().is_action() && step.nodes.is_empty() =>
+            {
+                let invoke = faults.cluster.config.plan.script.get(self.at + 1);
+                match fault
+                    .target()
+                    .filter(|_| invoke.is_some_and(|it| self.expecting.includes(&it.verb)))
+                {
+                    Some(role) => StepStatus::Failed(
+                        script_messages::no_recipient(role),
+                        explanation::of_empty_role(Some(role)).to_owned(),
+                    ),
+                    None => StepStatus::Complete,
+                }
+            }
             Verb::Inject { .. } | Verb::Heal(_) | Verb::Restart(_) | Verb::Resume(_) => {
                 StepStatus::Complete
             }
@@ -187,29 +206,35 @@ impl ScriptCursor {
                 } else {
                     Some(false)
                 };
+                // The value must still be there at the end, which only the last read can show.
+                let holds = match holds {
+                    Some(true) if expired && throughout.is_some() => match step.read_at {
+                        None => return StepStatus::Pending,
+                        Some(_) => (!step.has_lost_read).then_some(true),
+                    },
+                    holds => holds,
+                };
                 match holds {
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
                     _ if !self.expecting.includes(verb) => StepStatus::complete_if(expired),
                     None if expired => StepStatus::Failed(
-                        script_messages::never_read(what),
+                        script_messages::unread(what, step.read.is_some()),
                         explanation::of_replicas(faults.cluster),
                     ),
                     Some(false) if expired || throughout.is_some() => {
                         if !has_replicas {
                             return StepStatus::Failed(
                                 script_messages::empty_role(what),
-                                explanation::of_empty_role(what).to_owned(),
+                                explanation::of_empty_role(quantified_replicas(what)).to_owned(),
                             );
                         }
                         let observed = step.observed_instead_of(faults.cluster, what);
                         let message = script_messages::unmet(what, *within, *throughout, &observed);
                         let mut why = explanation::of_condition(faults.cluster, step, what);
                         if let (Some(span), Some(end)) = (throughout, step.by) {
-                            let held = Span(
-                                span.0
-                                    .saturating_sub(end.0.saturating_sub(faults.cluster.ctx.now.0)),
-                            );
-                            why += &format!(", {held} into the step");
+                            let held =
+                                Span(span.0.saturating_sub((end - faults.cluster.ctx.now).0));
+                            why += &format!(", {held:#} into the step");
                         }
                         StepStatus::Failed(message, why)
                     }

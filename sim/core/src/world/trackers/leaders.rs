@@ -22,6 +22,8 @@ struct LeaderActivity {
 struct ReplicaBallots {
     /// Its latest message as leader.
     led: Option<LeaderActivity>,
+    /// Whether it has asked for votes or has restarted since that message.
+    has_resigned: bool,
     /// The highest ballot at which it has campaigned.
     campaigned: Option<BallotPair>,
     /// The time of its latest message as candidate.
@@ -96,6 +98,23 @@ impl LeaderTracker {
     /// Records that `node` sends a message as candidate.
     pub fn asks_for_votes(&mut self, node: Node, time: Instant) {
         self.ballots_mut(node).asked_for_votes = Some(time);
+        self.resigned(node);
+    }
+
+    /// Records that `node` cannot be the leader now.
+    pub fn resigned(&mut self, node: Node) {
+        self.ballots_mut(node).has_resigned = true;
+    }
+
+    /// Returns whether `node` has resigned since its last message as leader.
+    pub fn has_resigned(&self, node: Node) -> bool {
+        let ballots = self.ballots(node);
+        ballots.led.is_some() && ballots.has_resigned
+    }
+
+    /// Returns whether any message has shown a leader.
+    pub const fn shows_leaders(&self) -> bool {
+        self.highest.is_some()
     }
 
     /// Returns whether `node` has recently asked for votes, and has not led since.
@@ -130,6 +149,7 @@ impl LeaderTracker {
 
     /// Records that `node` acts as leader at `ballot`.
     pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> LeaderUpdate {
+        self.ballots_mut(node).has_resigned = false;
         let led = &mut self.ballots_mut(node).led;
         let since = led
             .filter(|it| it.ballot == ballot)

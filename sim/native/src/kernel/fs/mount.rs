@@ -85,6 +85,11 @@ fn read_entries(fs: &mut FileSystem) -> Outcome<Vec<(Entry, Inode)>> {
     Ok(found)
 }
 
+/// Returns the full name of the entry that is `name` on the disk.
+pub(crate) fn real_name(name: FileName) -> Option<String> {
+    Entry::named(name).map(|entry| entry.name)
+}
+
 /// Returns the relative paths of the files `names`, and of their directories, parents first.
 pub(crate) fn paths_of(names: &[FileName]) -> Vec<(String, Option<FileName>)> {
     let mut entries = Vec::from_iter(

@@ -1,0 +1,24 @@
+//! Items that only Synod's own crates use. They can change in any release.
+
+use std::fs;
+use std::path::Path;
+
+use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
+
+/// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
+/// engine is built in or the folder is from release 0.1.3 or older.
+#[must_use]
+pub fn recorded_program(folder: &Path) -> Option<String> {
+    read_field(&folder.join(RUN_INFO_FILE), "/program")
+}
+
+/// Returns the option that selects the engine of a reproducer in `folder`, and its value.
+#[must_use]
+pub fn engine_of_reproducers(folder: &Path) -> Option<(&'static str, String)> {
+    let failures = fs::read_dir(folder.join("failures")).ok()?.flatten();
+    let files = failures.map(|it| it.path().join(REPRO_FILE));
+    let text = fs::read_to_string(files.filter(|it| it.is_file()).min()?).ok()?;
+    let file: toml::Table = text.parse().ok()?;
+    let value = |key| Some((key, file.get("repro")?.get(key)?.as_str()?.to_owned()));
+    value("server").or_else(|| value("exec"))
+}
