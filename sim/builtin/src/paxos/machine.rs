@@ -92,6 +92,7 @@ impl StreamingStateMachine for SimMachine {
 
     #[inline]
     fn apply(&mut self, place: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
+        let operation = prepared::unpadded(operation);
         match opaque(operation) {
             None => merged::apply(&mut self.store, place, operation, result),
             Some(OpaqueCall::Write(id, operation)) => {

@@ -1,6 +1,7 @@
 //! Compare-and-sets that the leader evaluates before they enter the log, as `synod-kv` does with scripts.
 //!
 //! A batch that is applied to a different state than it was prepared from gives a wrong result.
+//! The replacement of a long value is padded, because the effects of a script can dwarf any request.
 
 use synod_adapter::settings::SubjectOption;
 use synod_engine::ids::CommandPosition;
@@ -11,11 +12,28 @@ use synod_port::files::Bytes;
 pub(crate) const WRITES: SubjectOption = SubjectOption {
     name: "writes",
     values: &["logged", "prepared"],
-    doc: "With `prepared`, the leader replaces a compare-and-set that succeeds by a put.",
+    doc: "With `prepared`, the leader replaces a compare-and-set that succeeds by a put, which it pads to 24 times its size if the value has 1 KiB or more.",
 };
 
 /// A batch ends after this many operations, as it would at a limit on its size.
 const OPERATIONS_MAX: usize = 5;
+
+/// A replacement is padded if its value has at least this many bytes.
+const PADDED_FROM_BYTES: usize = 1 << 10;
+/// The padding is this many times as long as the value.
+const PADDING_FACTOR: usize = 23;
+/// Starts a padded operation, and no other. Its length follows, and then the operation and the padding.
+const PADDED: u8 = 0xfd;
+
+/// Returns `operation` without its padding.
+#[inline]
+pub(super) fn unpadded(operation: &[u8]) -> &[u8] {
+    let inner = operation.strip_prefix(&[PADDED]).and_then(|rest| {
+        let (length, rest) = rest.split_first_chunk()?;
+        rest.get(..usize::try_from(u64::from_le_bytes(*length)).ok()?)
+    });
+    inner.unwrap_or(operation)
+}
 
 pub(super) fn is_cas(operation: &[u8]) -> bool {
     matches!(
@@ -49,6 +67,10 @@ pub(super) fn batch(
         };
         let mut put = Vec::new();
         Operation::Put { key, value: new }.encode(&mut put);
+        if new.len() >= PADDED_FROM_BYTES {
+            let (length, padding) = (put.len() as u64, vec![0; PADDING_FACTOR * new.len()]);
+            put = [&[PADDED][..], &length.to_le_bytes(), &put, &padding].concat();
+        }
         Some(put.into())
     };
     operations
