@@ -116,6 +116,16 @@ pub enum Control {
     /// The sender is in a long step, and leads or follows at this ballot. The message only restarts
     /// timers. See [`Keepalive`](crate::node::Keepalive). Release 0.1.2 drops it.
     Keepalive(Ballot),
+    /// The leader asks the receiver to hold disk space for this many bytes of uncommitted values.
+    /// Release 0.1.3 drops this message.
+    RoomRequest(u64),
+    /// Answers [`RoomRequest`](Self::RoomRequest), and is repeated when the room has grown.
+    Room {
+        /// The bytes of values for which the sender holds disk space.
+        held_bytes: u64,
+        /// The smallest request that the sender's disk cannot meet now, or `u64::MAX`.
+        refused_bytes: u64,
+    },
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

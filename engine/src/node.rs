@@ -480,6 +480,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             (Some(StoreEvent::Exhausted(is_exhausted)), Some(replica)) => {
                 replica.on_exhausted(is_exhausted)
             }
+            (Some(StoreEvent::Room(bytes)), Some(replica)) => replica.on_room(now.mono, bytes, fx),
             (Some(StoreEvent::Compact), Some(replica)) => replica.on_compact(fx),
             (Some(StoreEvent::MeasureOpenSlots), Some(replica)) => {
                 if let Some(store) = &mut self.store {
@@ -525,6 +526,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 snapshot.loader = None;
             }
         }
+        replica.track_room();
         replica.recover(snapshot, recovered, now.mono, &mut self.effects);
     }
 

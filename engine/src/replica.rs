@@ -16,6 +16,7 @@ mod clients;
 mod compaction;
 mod digests;
 mod election;
+mod flow_control;
 mod injected;
 mod invariants;
 mod leadership;
@@ -47,6 +48,7 @@ pub(crate) use compaction::snapshots::LoadedSnapshot;
 use compaction::snapshots::Snapshots;
 use digests::Digests;
 use election::ballots::Ballots;
+use flow_control::FlowControl;
 use injected::draw_salt;
 use leadership::handover::Handover;
 use leadership::profiles::Profiles;
@@ -67,6 +69,7 @@ use storage::log_state::LogState;
 use storage::peer_space::{PeerSpace, SpaceReport};
 pub(crate) use storage::persistence::Persistence;
 use storage::repair::Repair;
+use storage::room::RoomReport;
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
 /// followers commit without it.
@@ -110,6 +113,7 @@ pub struct Replica<M, P, C = M> {
     downloads: Downloads<M>,
     log: LogState,
     peer_space: PeerSpace,
+    flow: FlowControl,
     repair: Repair,
     /// Whether a step has left slots to apply or to propose, which the next deadline continues.
     has_deferred_work: bool,
@@ -189,6 +193,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             downloads: Downloads::NONE,
             log: LogState::default(),
             peer_space: PeerSpace::default(),
+            flow: FlowControl::default(),
             repair: Repair::default(),
             has_deferred_work: false,
             unsupported: None,
@@ -331,6 +336,21 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 );
             }
             Control::AcceptBacklog { below } => self.log.set_backlog(below),
+            Control::RoomRequest(bytes) => self.on_room_request(now, from, bytes),
+            Control::Room {
+                held_bytes,
+                refused_bytes,
+            } => {
+                self.on_room_report(
+                    now,
+                    from,
+                    RoomReport {
+                        held_bytes,
+                        refused_bytes,
+                    },
+                    fx,
+                );
+            }
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,

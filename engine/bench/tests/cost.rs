@@ -61,10 +61,10 @@ fn cost_of_replicas_under_sequential_load() {
 #[test]
 fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
-        messages: 295,
-        bytes: 277_289,
-        syncs: 12,
-        allocations: 5_318,
+        messages: 306,
+        bytes: 277_966,
+        syncs: 13,
+        allocations: 5_341,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }

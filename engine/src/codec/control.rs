@@ -38,6 +38,8 @@ const BOOT_INQUIRY: u8 = 31;
 const BOOT_INQUIRY_REPLY: u8 = 32;
 const MAX_MACHINE_VERSION: u8 = 33;
 const KEEPALIVE: u8 = 34;
+const ROOM_REQUEST: u8 = 35;
+const ROOM: u8 = 36;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -63,6 +65,8 @@ pub const fn kind(control: &Control) -> u8 {
         Control::BootInquiryReply { .. } => BOOT_INQUIRY_REPLY,
         Control::MaxMachineVersion(_) => MAX_MACHINE_VERSION,
         Control::Keepalive(_) => KEEPALIVE,
+        Control::RoomRequest(_) => ROOM_REQUEST,
+        Control::Room { .. } => ROOM,
     }
 }
 
@@ -97,6 +101,14 @@ fn put(out: &mut Vec<u8>, control: &Control) {
         Control::Hello(hello) => put_hello(out, hello),
         Control::MaxMachineVersion(version) => out.extend_from_slice(&version.0.to_le_bytes()),
         Control::Keepalive(ballot) => put_ballot(out, *ballot),
+        Control::RoomRequest(bytes) => put_u64(out, *bytes),
+        Control::Room {
+            held_bytes,
+            refused_bytes,
+        } => {
+            put_u64(out, *held_bytes);
+            put_u64(out, *refused_bytes);
+        }
         Control::TakeOver {
             ballot,
             chosen_below,
@@ -167,6 +179,11 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         HELLO => Control::Hello(get_hello(&mut from)?),
         MAX_MACHINE_VERSION => Control::MaxMachineVersion(MachineVersion(from.u16()?)),
         KEEPALIVE => Control::Keepalive(from.ballot()?),
+        ROOM_REQUEST => Control::RoomRequest(from.u64()?),
+        ROOM => Control::Room {
+            held_bytes: from.u64()?,
+            refused_bytes: from.u64()?,
+        },
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
@@ -394,6 +411,11 @@ mod tests {
             Control::AcceptBacklog { below },
             Control::MaxMachineVersion(MachineVersion(300)),
             Control::Keepalive(ballot),
+            Control::RoomRequest(1 << 33),
+            Control::Room {
+                held_bytes: 7,
+                refused_bytes: u64::MAX,
+            },
         ] {
             let bytes = encode(
                 &mut Vec::new(),

@@ -116,6 +116,8 @@ pub(crate) struct Compaction {
     /// Whether it has done so at any time since space became low. The log then continues
     /// between the attempts to save a snapshot.
     pub needs_deletions: bool,
+    /// The bytes of uncommitted values for which the store should hold disk space.
+    pub room_bytes: u64,
 }
 
 /// An event that the store reports to the node.
@@ -149,6 +151,8 @@ pub(crate) enum StoreEvent {
     Space(SpaceLevel),
     /// Whether the disk stays full although nothing is left to compact.
     Exhausted(bool),
+    /// The store holds [`Compaction::room_bytes`] of this size, until space becomes low.
+    Room(u64),
     /// Disk space is low, and a local snapshot would free some. No other snapshot is being written.
     Compact,
     /// Disk space is low. The node must pass the size of the replica's open slots to

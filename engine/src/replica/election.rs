@@ -334,5 +334,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.commands.bug_fail_on_step_down(core, fx);
         self.commands.abort_all(core);
         self.handover.on_step_down(self.ballots.highest(), core);
+        self.stop_wanting_room();
     }
 }

@@ -8,7 +8,7 @@ use super::Replica;
 use super::prelude::*;
 use super::storage::peer_space::Shortage;
 use crate::log::segment::VALUE_MAX;
-use crate::roles::proposer::QueuedCommand;
+use crate::roles::proposer::{COMMAND_HEADER_BYTES, QueuedCommand};
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Dequeues and prepares the next batch, if it is due and all earlier slots are applied.
@@ -50,7 +50,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Prepares the first queued commands, whose `operations` these are. Returns those to propose.
     fn prepare(&mut self, now: Mono, operations: &[Bytes], fx: &mut Effects) -> Vec<QueuedCommand> {
         let shortage = self.cluster_shortage(now);
-        let prepared = self
+        let mut prepared = self
             .executor
             .machine_mut()
             .prepare_batch(operations, shortage == Shortage::None);
@@ -60,6 +60,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             prepared.len(),
             operations.len()
         );
+        self.keep_what_fits(now, &mut prepared, shortage);
+        if prepared.is_empty() {
+            return Vec::new();
+        }
         let (mut commands, mut refused) = (Vec::new(), Vec::new());
         for (mut command, replacement) in self
             .core
@@ -84,6 +88,38 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.commands
             .refuse_for_space(refused, shortage, &mut self.core, fx);
         commands
+    }
+
+    /// Shortens `prepared` to the bytes that may be in flight. The rest stays queued, and is prepared
+    /// again. During a shortage nothing waits for room, and a batch of deletions needs none.
+    fn keep_what_fits(&mut self, now: Mono, prepared: &mut Vec<Option<Bytes>>, shortage: Shortage) {
+        let is_short = shortage > Shortage::None;
+        let deletions = if is_short {
+            self.core.config.batch_bytes as usize
+        } else {
+            0
+        };
+        let limit = self.core.proposer.max_bytes.max(deletions);
+        let ends = Vec::from_iter(prepared.iter().scan(0, |end, operation| {
+            *end += operation
+                .as_ref()
+                .map_or(0, |it| COMMAND_HEADER_BYTES + it.len());
+            Some(*end)
+        }));
+        match ends.partition_point(|end| *end <= limit) {
+            count if count == ends.len() => {}
+            0 if is_short => *prepared = vec![None],
+            0 => {
+                self.core.proposer.prepared_bytes = ends[0];
+                prepared.clear();
+            }
+            count => {
+                prepared.truncate(count);
+                if !is_short {
+                    self.want_room(now, 2 * limit as u64);
+                }
+            }
+        }
     }
 }
 

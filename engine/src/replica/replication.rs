@@ -30,17 +30,21 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 Some(recovered) => recovered,
                 None if proposer.has_unprepared => match self.prepared_batch(now, fx) {
                     Some(batch) => batch,
-                    None => return,
+                    None => break,
                 },
                 None => match proposer.batch(now, probe) {
                     Some(batch) => batch,
-                    None => return,
+                    None => break,
                 },
             };
             bytes += value.0.len();
             self.propose(now, slot, value, fx);
         }
-        self.has_deferred_work = true;
+        if bytes >= self.core.config.step_bytes() {
+            self.has_deferred_work = true;
+        } else if let Some(bytes) = self.core.proposer.blocked_bytes() {
+            self.await_room(now, bytes, fx);
+        }
     }
 
     /// Proposes `value` in `slot` to all acceptors, including the leader's own.
@@ -123,6 +127,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.core.bug_accept_into_truncated_slot(slot);
             return self.core.send_chosen(from, slot, fx);
         }
+        let is_logged = |it: &Core<P>| {
+            it.acceptor
+                .accepted(slot)
+                .is_some_and(|it| it.ballot == ballot)
+        };
+        if from != self.core.config.node
+            && self.lacks_room_for(now, &value)
+            && !self.log.is_in_backlog(slot)
+            && !is_logged(&self.core)
+        {
+            return;
+        }
         let worthwhile = || self.is_worth_space(slot, &value);
         if self.repair.is_running()
             || (from != self.core.config.node
@@ -202,6 +218,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.core.assert_leader_holds_promise(ballot);
         self.commands.assert_no_request_lost(ballot, &self.core);
         self.settle_backlog(now, fx);
+        self.renew_room(now);
         let round = self.reads.start_round(now, &mut self.core);
         self.core.proposer.on_heartbeat(round);
         let chosen_below = self.core.chosen_below();
@@ -328,12 +345,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Learns from a peer that `value` is chosen in `slot`. Logs the value, unless the slot's
-    /// latest record already holds it or disk space is low.
+    /// latest record already holds it or the disk lacks the space. A snapshot then makes it durable.
     pub(super) fn learn(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         if !self.core.is_newly_chosen(slot, &value, fx) {
             return;
         }
-        self.log.log_learned(slot, &value, &mut self.core, fx);
+        let accepted = self.core.acceptor.accepted(slot);
+        if accepted.is_none_or(|it| it.value != value) && self.lacks_room_for(now, &value) {
+            self.log.skip_learned(slot);
+            self.snapshots.require_replacement(slot.next());
+        } else {
+            self.log.log_learned(slot, &value, &mut self.core, fx);
+        }
         // If a higher ballot chose another value, this leader must step down. Its followers treat
         // their accepts at its ballot as chosen once its commit index passes them.
         let proposal = self.core.proposer.proposal(slot);
@@ -371,6 +394,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             bytes += value.0.len();
             self.core.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
+            self.reconsider_refusal(&value);
             let is_due = self.count_for_snapshot(&value);
             self.core.chosen_log.push(slot, value, &mut self.core.probe);
             self.digests

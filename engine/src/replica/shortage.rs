@@ -167,7 +167,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// This replica and the voters that answer its heartbeats.
-    fn answering_voters(&self, now: Mono) -> impl Iterator<Item = NodeId> {
+    pub(super) fn answering_voters(&self, now: Mono) -> impl Iterator<Item = NodeId> {
         let voters = self.core.members.current().voter_nodes().ascending();
         let me = self.core.config.node;
         voters.filter(move |node| *node == me || self.followers.answers(now, *node, &self.core))

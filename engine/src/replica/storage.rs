@@ -6,6 +6,7 @@ pub(super) mod peer_space;
 pub(super) mod persistence;
 pub(super) mod repair;
 mod replay;
+pub(super) mod room;
 
 use super::compaction::snapshots::LoadedSnapshot;
 use super::injected::bug_corrupt_snapshot_means_empty;
@@ -209,6 +210,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             is_possible: !self.repair.is_running(),
             is_exhausted: self.log.is_exhausted(),
             needs_deletions: self.log.needs_deletions(),
+            room_bytes: self.flow.own.asked_bytes,
         }
     }
 
@@ -224,6 +226,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The disk has run out of space, or has enough again.
     pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
         self.log.on_space(now, level);
+        self.flow.own.on_space(now, level, self.room_lifetime());
+        self.update_limit(now);
         self.snapshots.on_space_level();
         if level == SpaceLevel::Low {
             self.withdraw_growth(now, fx);

@@ -21,6 +21,7 @@ use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::time::{Mono, Span, earlier};
 use injected::ProposerBugState;
+pub(crate) use state::COMMAND_HEADER_BYTES;
 pub use state::{
     MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State, PromisePage, PromiseProgress, Proposal,
     QueuedCommand,
@@ -53,6 +54,10 @@ pub struct Proposer {
     alone: Vec<(ClientAddr, RequestId)>,
     /// Whether the state machine must prepare a queued command. A batch then waits for all earlier slots.
     pub(crate) has_unprepared: bool,
+    /// The most bytes of values in flight, apart from those recovered in phase 1.
+    pub(crate) max_bytes: usize,
+    /// The size of the first queued command once it is prepared, or 0 if that is not known.
+    pub(crate) prepared_bytes: usize,
     /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
@@ -81,6 +86,8 @@ impl Proposer {
             queued_bytes: 0,
             alone: Vec::new(),
             has_unprepared: false,
+            max_bytes: usize::MAX,
+            prepared_bytes: 0,
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
         }
@@ -98,7 +105,7 @@ impl Proposer {
         self.bug_window_slot_leak(probe);
         self.phase = Phase::Idle;
         let unproposed: Vec<_> = self.queue.drain(..).collect();
-        (self.queued_bytes, self.has_unprepared) = (0, false);
+        (self.queued_bytes, self.prepared_bytes, self.has_unprepared) = (0, 0, false);
         self.bug_refused_command_stays_queued(&unproposed, probe);
         unproposed
     }
@@ -117,8 +124,7 @@ impl Proposer {
             Phase::Recovering(recovery) => Some(recovery.deadline()),
             Phase::Leading(lead) => {
                 let resend = (!lead.in_flight.is_empty()).then_some(lead.resend_at);
-                let room =
-                    lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size());
+                let room = self.has_free_slot() && self.blocked_bytes().is_none();
                 let room = room && (!self.has_unprepared || lead.in_flight.is_empty());
                 let batch = self
                     .queue

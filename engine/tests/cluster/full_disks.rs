@@ -6,6 +6,7 @@ use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
 use synod_engine::message::{Outcome, Request};
 use synod_engine::notification::Notification;
+use synod_engine::options::Options;
 
 use crate::harness::{Cluster, config, write};
 
@@ -324,4 +325,49 @@ fn quorum_with_a_lagging_member_on_a_full_disk_takes_deletions() {
         assert_deletions_make_room(&mut cluster, keys - 20);
         assert!(!cluster.node(2).is_low_on_space(), "{others}");
     }
+}
+
+fn with_large_batches(capacity: usize) -> (Cluster, SessionId) {
+    let config = |node| Config {
+        segment_bytes: 512 << 10,
+        batch_bytes: 256 << 10,
+        ..config(node)
+    };
+    with_capacity(config, capacity)
+}
+
+fn put_large(cluster: &mut Cluster, session: SessionId, sequence: u64) -> bool {
+    let (key, value) = (b"large", &vec![7; 200 * KIB]);
+    let outcome =
+        cluster.send_with_retries(&write(session, sequence, Operation::Put { key, value }));
+    matches!(outcome, Some(Outcome::Done { .. }))
+}
+
+#[test]
+fn value_that_no_quorum_can_log_is_refused_and_smaller_ones_continue() {
+    for of_leader in [160 * KIB, PLENTY] {
+        let (mut cluster, session) = with_large_batches(160 * KIB);
+        cluster.machines[0].directory.capacity = Some(of_leader);
+        assert!(
+            !put_large(&mut cluster, session, 0) && named_refusals(&cluster) > 0,
+            "{of_leader}"
+        );
+        assert!(put(&mut cluster, session, 1, 9));
+        assert_eq!(cluster.get("large"), Some(Vec::new()));
+        cluster
+            .machines
+            .iter_mut()
+            .for_each(|it| it.directory.capacity = None);
+        assert!(put_large(&mut cluster, session, 2), "{of_leader}");
+    }
+}
+
+#[test]
+fn large_value_is_committed_with_followers_that_know_no_room() {
+    let (mut cluster, session) = with_large_batches(PLENTY);
+    for node in [1, 2] {
+        cluster.machines[node].options = Options::first_version();
+        cluster.start(node);
+    }
+    assert!(put_large(&mut cluster, session, 0));
 }

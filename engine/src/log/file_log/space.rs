@@ -1,7 +1,7 @@
 //! Disk space: keeps enough in reserve to compact the log, and compacts when the disk is full.
 //!
 //! The node does not know the size of its disk. It holds a [`Reserve`] as large as its next
-//! snapshot can be, and
+//! snapshot can be, plus the room for uncommitted values that the replica asks for. It
 //! learns from a `NoSpace` error that space is low. Until the reserve is full again:
 //!
 //! 1. The replica takes only commands that free space ([`StoreEvent::Space`]).
@@ -41,6 +41,9 @@ const MARGIN_DIVISOR: u64 = 16;
 /// While deletions arrive, their log may grow to this fraction of the snapshot between snapshots.
 const DELETIONS_DIVISOR: u64 = 4 * MARGIN_DIVISOR;
 
+/// An uncommitted value takes its size in the log, and again in the next snapshot.
+const COPIES_OF_A_VALUE: u64 = 2;
+
 impl FileLog {
     /// Handles a `NoSpace` error: marks space as low, and removes the files that nothing depends
     /// on. `is_reserve` tells whether the operation was the reserve's.
@@ -53,6 +56,7 @@ impl FileLog {
         };
         self.space.level = SpaceLevel::Low;
         self.space.has_failed_since_compaction = true;
+        (self.space.room_bytes, self.space.room_held_at) = (0, None);
         if is_test {
             return;
         }
@@ -78,6 +82,17 @@ impl FileLog {
     ) -> Option<StoreEvent> {
         if self.space.is_low() {
             return self.recover_space(snapshots, compaction, disk, probe);
+        }
+        if compaction.room_bytes > self.space.room_bytes {
+            self.space.room_bytes = compaction.room_bytes;
+            let needed = self.needed_bytes(snapshots, compaction.applied_below);
+            let bytes = needed + COPIES_OF_A_VALUE * compaction.room_bytes;
+            self.space.reserve.grow(bytes, disk);
+            self.space.room_held_at = Some(bytes);
+        }
+        let held = self.space.reserve.held_bytes();
+        if self.space.room_held_at.take_if(|it| *it <= held).is_some() {
+            return Some(StoreEvent::Room(self.space.room_bytes));
         }
         if self.writer.logged_bytes() >= self.space.check_at || self.writer.has_too_many_segments {
             self.top_up_reserve(snapshots, compaction.applied_below, disk);
@@ -121,11 +136,12 @@ impl FileLog {
             let is_rewrite_due = self.writer.has_too_many_segments;
             let copy = if is_rewrite_due { usage.pinned } else { 0 };
             let needed = self.needed_bytes(snapshots, applied_below) + copy;
+            let room = COPIES_OF_A_VALUE * self.space.room_bytes;
             let reserve = &mut self.space.reserve;
-            if needed > reserve.target_bytes() {
-                reserve.grow(needed + (needed - snapshot) / 2, disk);
+            if needed + room > reserve.target_bytes() {
+                reserve.grow(needed + room + (needed - snapshot) / 2, disk);
             }
-            (self.space.reserve.target_bytes() - needed) / 2
+            (reserve.target_bytes() - needed - room) / 2
         };
         self.space.check_at = self.writer.logged_bytes() + headroom.max(1);
     }

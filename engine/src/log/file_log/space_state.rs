@@ -43,6 +43,10 @@ pub(super) struct Space {
     pub compacted_below: Slot,
     /// Whether an operation has lacked space since the last full compaction ended.
     pub has_failed_since_compaction: bool,
+    /// The bytes of uncommitted values that the reserve provides for.
+    pub room_bytes: u64,
+    /// The size of the reserve at which `room_bytes` is reported as held, until it is.
+    pub room_held_at: Option<u64>,
 }
 
 impl Space {
@@ -55,6 +59,8 @@ impl Space {
             full_compaction: FullCompaction::NotNeeded,
             compacted_below: Slot(0),
             has_failed_since_compaction: false,
+            room_bytes: 0,
+            room_held_at: None,
         }
     }
 

@@ -18,6 +18,8 @@ pub(super) struct RingSpace {
     is_rewrite_due: bool,
     /// Whether open slots that cannot be rewritten keep the ring crowded.
     is_too_small: bool,
+    /// The room that was last reported as held.
+    room_bytes: u64,
 }
 
 /// Returns the bytes that were written since the position of the newest snapshot.
@@ -46,12 +48,17 @@ impl RingSpace {
         }
         if self.is_low != is_crowded(writer) {
             self.is_low = !self.is_low;
+            self.room_bytes = 0;
             let level = if self.is_low {
                 SpaceLevel::Low
             } else {
                 SpaceLevel::Enough
             };
             return Some(StoreEvent::Space(level));
+        }
+        // A ring keeps no reserve. It grows if the uncommitted values do not fit.
+        if std::mem::replace(&mut self.room_bytes, compaction.room_bytes) < compaction.room_bytes {
+            return Some(StoreEvent::Room(compaction.room_bytes));
         }
         if compaction.is_running {
             return None;

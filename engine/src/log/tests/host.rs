@@ -193,6 +193,7 @@ impl<P: Probe> Host<P> {
         let compaction = Compaction {
             is_exhausted: false,
             needs_deletions: false,
+            room_bytes: 0,
             applied_below: self.saving,
             is_running: self.store.is_saving_snapshot(),
             is_possible: false,
@@ -244,6 +245,7 @@ impl<P: Probe> Host<P> {
                 StoreEvent::Reread { .. }
                 | StoreEvent::Space(_)
                 | StoreEvent::Exhausted(_)
+                | StoreEvent::Room(_)
                 | StoreEvent::Compact
                 | StoreEvent::MeasureOpenSlots,
             ) => {}

@@ -33,10 +33,11 @@ impl RequestKey {
     }
 }
 
-/// The commands that await a reply, each with its client and the ballot that admitted it.
+/// The commands that await a reply, each with its client, the ballot that admitted it, and the number
+/// of retries that the client has sent since.
 #[derive(Clone, Hash, Debug, Default)]
 pub(crate) struct PendingCommands {
-    waiting: Table<RequestKey, (ClientAddr, Ballot)>,
+    waiting: Table<RequestKey, (ClientAddr, Ballot, u8)>,
     admission: SessionAdmission,
 }
 
@@ -47,7 +48,7 @@ impl PendingCommands {
 
     /// The ballot that admitted a pending request.
     pub fn ballot_of(&self, key: RequestKey) -> Option<Ballot> {
-        self.waiting.get(&key).map(|(_, ballot)| *ballot)
+        self.waiting.get(&key).map(|(_, ballot, _)| *ballot)
     }
 
     /// Removes a request that is being answered or refused. Returns its client if it was pending.
@@ -56,7 +57,7 @@ impl PendingCommands {
         if self.waiting.is_empty() {
             return None;
         }
-        self.waiting.remove(&key).map(|(from, _)| from)
+        self.waiting.remove(&key).map(|(from, ..)| from)
     }
 
     /// The number of pending registrations that were admitted at `ballot`.
@@ -76,7 +77,7 @@ impl PendingCommands {
 
     fn admitted_at(&self, ballot: Ballot) -> impl Iterator<Item = RequestId> {
         let waiting = self.waiting.iter();
-        let taken_in = waiting.filter(move |(_, (_, admitted_at))| *admitted_at == ballot);
+        let taken_in = waiting.filter(move |(_, (_, admitted_at, _))| *admitted_at == ballot);
         taken_in.map(|(key, _)| key.id)
     }
 
@@ -84,13 +85,17 @@ impl PendingCommands {
     /// elsewhere.
     pub fn drop_admitted_before(&mut self, ballot: Ballot) {
         self.waiting
-            .retain(|_, (_, admitted_at)| *admitted_at >= ballot);
+            .retain(|_, (_, admitted_at, _)| *admitted_at >= ballot);
     }
 
     /// Adds a request. If it was already pending, returns the ballot that admitted it before.
     pub fn insert(&mut self, key: RequestKey, from: ClientAddr, ballot: Ballot) -> Option<Ballot> {
-        let old = self.waiting.insert(key, (from, ballot));
-        old.map(|(_, admitted_at)| admitted_at)
+        let (client, admitted_at, retries) = self.waiting.insert(key, (from, ballot, 0))?;
+        if (client, admitted_at) == (from, ballot) {
+            self.waiting
+                .insert(key, (from, ballot, retries.saturating_add(1)));
+        }
+        Some(admitted_at)
     }
 
     /// Queues a command at the leader of `ballot`, unless it is a retry or has to be refused.
@@ -229,8 +234,10 @@ impl PendingCommands {
             id: request, from, ..
         } in withdrawn
         {
-            if let Some(client) = self.remove(RequestKey::of(request, from)) {
-                fx.reply(client, request, Outcome::Busy);
+            if let Some((client, _, retries)) = self.waiting.remove(&RequestKey::of(request, from))
+            {
+                // A client knows that a write has no effect only once each attempt is refused.
+                (0..=retries).for_each(|_| fx.reply(client, request, Outcome::Busy));
                 if shortage == Shortage::Exhausted {
                     core.notify(Notification::RefusedForSpace { client, request });
                 }
@@ -241,7 +248,7 @@ impl PendingCommands {
     /// Aborts the commands in flight of a leader that steps down, if the options ask for that.
     pub fn abort_all(&mut self, core: &mut Core<impl Probe>) {
         if core.options.aborts_requests {
-            for (key, &(client, _)) in std::mem::take(&mut self.waiting).in_order() {
+            for (key, &(client, ..)) in std::mem::take(&mut self.waiting).in_order() {
                 let request = key.id;
                 core.notify(Notification::Aborted { client, request });
             }
@@ -283,7 +290,10 @@ impl PendingCommands {
             waiting <= known,
             "{waiting} requests await a reply, but only {known} commands are queued or in flight"
         );
-        let ballots = self.waiting.values().map(|(_, admitted_at)| *admitted_at);
+        let ballots = self
+            .waiting
+            .values()
+            .map(|(_, admitted_at, _)| *admitted_at);
         let leaderships = ballots.collect::<BTreeSet<_>>().len();
         contract!(
             core.probe,

@@ -174,11 +174,16 @@ impl LogState {
         let accepted = core.acceptor.accepted(slot);
         let is_logged = accepted.is_some_and(|cast| cast.value == *value);
         if !is_logged && self.is_low_on_space() {
-            self.unlogged_below = self.unlogged_below.max(slot.next());
+            self.skip_learned(slot);
         } else if !core.flip(Bug::LearnedValueOnlyInMemory, is_logged, accepted.is_some()) {
             let value = value.clone();
             self.append(Record::Learned { slot, value }, core, fx);
         }
+    }
+
+    /// Records that the value chosen in `slot` is applied without a log record.
+    pub fn skip_learned(&mut self, slot: Slot) {
+        self.unlogged_below = self.unlogged_below.max(slot.next());
     }
 
     /// Appends `record` to the log, after a commit index record if that is due.

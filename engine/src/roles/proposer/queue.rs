@@ -35,6 +35,7 @@ impl Proposer {
     ) -> Vec<QueuedCommand> {
         let (withdrawn, kept): (Vec<_>, Vec<_>) = self.queue.drain(..).partition(unwanted);
         self.queue.extend(kept);
+        self.prepared_bytes = 0;
         self.queued_bytes -= withdrawn.iter().map(QueuedCommand::size).sum::<usize>();
         withdrawn
     }
@@ -65,16 +66,16 @@ impl Proposer {
             "the leader's next free slot {slot} at ballot {} is not above all proposals in flight",
             lead.ballot
         );
-        let has_room = lead.recovered.is_empty() && lead.has_room_for(slot, self.window_size());
-        if !has_room || !self.batch_is_due(now) {
+        if !self.has_free_slot() || !self.batch_is_due(now) || self.blocked_bytes().is_some() {
             return None;
         }
+        let most_bytes = self.batch.1.min(self.free_bytes());
         let waited = self.queue.len();
         let most = self.next_batch_limit();
         let (mut count, mut bytes) = (0, 0);
         while let Some(command) = self.queue.front() {
             bytes += command.size();
-            if count == most || (count > 0 && bytes > self.batch.1) {
+            if count == most || (count > 0 && bytes > most_bytes) {
                 self.bug_batch_drops_overflow(count, probe);
                 break;
             }
@@ -99,8 +100,8 @@ impl Proposer {
         slot: Slot,
         now: Mono,
     ) -> impl Iterator<Item = &QueuedCommand> {
-        let is_next = matches!(&self.phase, Phase::Leading(lead)
-            if lead.next == slot && lead.recovered.is_empty() && lead.has_room_for(slot, self.window_size()));
+        let is_next =
+            self.next() == Some(slot) && self.has_free_slot() && self.blocked_bytes().is_none();
         let most = if is_next && self.batch_is_due(now) {
             self.next_batch_limit()
         } else {
@@ -113,6 +114,19 @@ impl Proposer {
         })
     }
 
+    #[inline]
+    const fn free_bytes(&self) -> usize {
+        self.max_bytes.saturating_sub(self.bytes_in_flight())
+    }
+
+    /// The size of the first queued command, if only [`max_bytes`](Self::max_bytes) keeps it out of
+    /// the window.
+    #[inline]
+    pub(crate) fn blocked_bytes(&self) -> Option<usize> {
+        let bytes = self.queue.front()?.size().max(self.prepared_bytes);
+        (bytes > self.free_bytes() && self.has_free_slot()).then_some(bytes)
+    }
+
     pub(crate) fn commands(&self) -> impl Iterator<Item = &QueuedCommand> {
         self.queue.iter()
     }
@@ -120,6 +134,7 @@ impl Proposer {
     /// Dequeues the first `count` commands.
     pub(crate) fn take(&mut self, count: usize) -> Vec<QueuedCommand> {
         let taken: Vec<_> = self.queue.drain(..count).collect();
+        self.prepared_bytes = 0;
         self.queued_bytes -= taken.iter().map(QueuedCommand::size).sum::<usize>();
         taken
     }

@@ -41,10 +41,13 @@ pub struct QueuedCommand {
     pub since: Mono,
 }
 
+/// An upper bound on the bytes that a batch adds to an operation.
+pub(crate) const COMMAND_HEADER_BYTES: usize = 32;
+
 impl QueuedCommand {
     /// An upper bound on the command's encoded length in a batch, in bytes.
     pub(super) fn size(&self) -> usize {
-        32 + self.operation.as_ref().map_or(0, |(_, bytes)| bytes.len())
+        COMMAND_HEADER_BYTES + self.operation.as_ref().map_or(0, |(_, bytes)| bytes.len())
     }
 }
 
@@ -167,6 +170,8 @@ pub struct Phase2State {
     /// Whether a stop ends the proposals, so that no slot from `next` on may be used.
     pub(super) is_stopped: bool,
     pub(super) in_flight: SortedDeque<Slot, Proposal>,
+    /// The sum of the lengths of the values in `in_flight`.
+    pub(super) bytes_in_flight: usize,
     /// The retransmission timeout of a new accept.
     pub(super) retransmit_timeout: Span,
     /// No retransmission is due before this time.
@@ -187,6 +192,7 @@ impl Phase2State {
             next,
             is_stopped: false,
             in_flight: SortedDeque::new(),
+            bytes_in_flight: 0,
             retransmit_timeout: pace,
             resend_at: Mono(0),
             round: 0,

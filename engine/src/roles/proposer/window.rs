@@ -54,6 +54,21 @@ impl Proposer {
         takes.then(|| lead.recovered.pop_front()).flatten()
     }
 
+    /// Whether this replica leads, and the window has a slot for a new batch.
+    #[inline]
+    pub(super) fn has_free_slot(&self) -> bool {
+        matches!(&self.phase, Phase::Leading(lead)
+            if lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size()))
+    }
+
+    #[inline]
+    pub(crate) const fn bytes_in_flight(&self) -> usize {
+        match &self.phase {
+            Phase::Leading(lead) => lead.bytes_in_flight,
+            _ => 0,
+        }
+    }
+
     /// The first slot without a proposal, if this replica is the leader.
     #[must_use]
     pub const fn next(&self) -> Option<Slot> {
@@ -86,6 +101,7 @@ impl Proposer {
             } else {
                 lead.resend_at.min(resend_at)
             };
+            lead.bytes_in_flight += value.0.len();
             let proposal = Proposal {
                 value,
                 since: now,
@@ -126,6 +142,7 @@ impl Proposer {
     pub fn on_chosen(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
             if let Some(chosen) = lead.in_flight.remove(slot) {
+                lead.bytes_in_flight -= chosen.value.0.len();
                 let took = now - chosen.sent;
                 let timeout = took.twice().clamp(self.resend, self.resend_max);
                 if chosen.sent == chosen.since {

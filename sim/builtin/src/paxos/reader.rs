@@ -73,7 +73,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 32] = [
+const NAMES: [&str; 36] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -106,6 +106,10 @@ const NAMES: [&str; 32] = [
     "accept-backlog",
     "boot-inquiry",
     "boot-inquiry-reply",
+    "max-machine-version",
+    "keepalive",
+    "room-request",
+    "room",
 ];
 
 /// The size of an encoded ballot in bytes.

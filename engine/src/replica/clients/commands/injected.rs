@@ -12,7 +12,7 @@ impl PendingCommands {
         if core.flip(Bug::DefiniteFailOnStepdown, false, any) {
             let mut waiting: Vec<_> = self.waiting.drain().collect();
             waiting.sort_unstable();
-            for (key, (client, _)) in waiting {
+            for (key, (client, ..)) in waiting {
                 core.reply_not_leader(client, key.id, fx);
             }
         }

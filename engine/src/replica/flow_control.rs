@@ -1,0 +1,270 @@
+//! Limits the bytes in flight to what a quorum can log.
+//!
+//! A slot that has been proposed can never be skipped. If no quorum has the disk space for it, then no
+//! deletion is applied and no read is served. A leader therefore keeps at most [`ALLOWANCE_BYTES`] in
+//! flight, unless it and a quorum hold more [room](super::storage::room). It asks for room when that
+//! limit holds a command back, and refuses a command for which no quorum can get it.
+
+use super::Replica;
+use super::prelude::*;
+use super::storage::peer_space::Shortage;
+use super::storage::room::{OwnRoom, PeerRooms, RoomReport};
+use crate::codec::command::commands;
+use crate::command::Command;
+
+/// The bytes in flight that need no room, because the slack in every reserve covers them.
+const ALLOWANCE_BYTES: u64 = 16 << 10;
+/// The most room that a replica holds.
+const ROOM_MAX_BYTES: u64 = 256 << 20;
+/// More than the bytes of a batch that do not count towards `batch_bytes`.
+const BATCH_HEADER_BYTES: u64 = 1 << 10;
+/// A leader asks for room, and a replica refuses it, for this many maximum election timeouts.
+const LIFETIME_TIMEOUTS: u64 = 4;
+
+#[derive(Clone, Hash, Debug, Default)]
+pub(super) struct FlowControl {
+    /// Whether a store reports room. Otherwise nothing is limited.
+    is_enabled: bool,
+    pub own: OwnRoom,
+    peers: PeerRooms,
+    /// The room that this leader asks for, and the time until which it does.
+    wanted: Option<(u64, Mono)>,
+    /// The time at which that request is repeated.
+    repeat_at: Mono,
+}
+
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
+    /// Starts to limit the bytes in flight. The caller must pass the store's room to
+    /// [`on_room`](Self::on_room).
+    pub(crate) fn track_room(&mut self) {
+        if self.core.options.has_controls() {
+            self.flow.is_enabled = true;
+            self.core.proposer.max_bytes = ALLOWANCE_BYTES as usize;
+        }
+    }
+
+    /// The store now holds room for `bytes`.
+    pub(crate) fn on_room(&mut self, now: Mono, bytes: u64, fx: &mut Effects) {
+        self.flow.own.on_held(bytes);
+        if self.core.leads().is_some() {
+            self.update_limit(now);
+            self.fill_window(now, fx);
+        } else if let Some(leader) = self.core.elector.followed() {
+            self.report_room(now, leader.node);
+            // The leader may have backed off from an accept that this replica ignored.
+            if self.is_oversized(bytes) {
+                self.greet(leader.node);
+            }
+        }
+    }
+
+    pub(super) fn on_room_request(&mut self, now: Mono, from: NodeId, bytes: u64) {
+        if self.flow.is_enabled {
+            self.ask_store(now, bytes);
+            self.report_room(now, from);
+        }
+    }
+
+    pub(super) fn on_room_report(
+        &mut self,
+        now: Mono,
+        from: NodeId,
+        report: RoomReport,
+        fx: &mut Effects,
+    ) {
+        if self.flow.wanted.is_some() && self.core.leads().is_some() {
+            self.flow.peers.on_report(from, report);
+            self.update_limit(now);
+            self.fill_window(now, fx);
+        }
+    }
+
+    fn report_room(&mut self, now: Mono, leader: NodeId) {
+        let RoomReport {
+            held_bytes,
+            refused_bytes,
+        } = self.flow.own.report(now);
+        let report = Control::Room {
+            held_bytes,
+            refused_bytes,
+        };
+        self.core.send_control(Destination::One(leader), report);
+    }
+
+    fn ask_store(&mut self, now: Mono, bytes: u64) {
+        if !self.log.is_low_on_space() {
+            self.flow.own.ask(now, bytes.min(ROOM_MAX_BYTES));
+        }
+    }
+
+    pub(super) fn room_lifetime(&self) -> Span {
+        self.core.config.election_max.times(LIFETIME_TIMEOUTS)
+    }
+
+    /// Whether a value of `bytes` is larger than any batch, as only a prepared one can be.
+    #[inline]
+    fn is_oversized(&self, bytes: u64) -> bool {
+        bytes > ALLOWANCE_BYTES.max(self.core.config.batch_bytes.into()) + BATCH_HEADER_BYTES
+    }
+
+    /// Whether this replica must not log a peer's `value` yet. It then asks its store for room. A
+    /// record that does not fit would block the log, even after deletions.
+    #[inline]
+    pub(super) fn lacks_room_for(&mut self, now: Mono, value: &Value) -> bool {
+        let bytes = value.0.len() as u64;
+        let lacks =
+            self.is_oversized(bytes) && self.flow.is_enabled && bytes > self.flow.own.held_bytes;
+        if lacks {
+            self.ask_store(now, bytes.next_multiple_of(ALLOWANCE_BYTES));
+        }
+        lacks
+    }
+
+    /// Lets a refused room be tried again if the applied `value` frees space.
+    #[inline]
+    pub(super) fn reconsider_refusal(&mut self, value: &Value) {
+        let frees_space = |command| matches!(command, Command::Apply { operation, .. } if self.executor.machine().frees_space(operation));
+        if self.flow.own.has_refused() && commands(value).any(frees_space) {
+            self.flow.own.on_deletion();
+        }
+    }
+
+    /// Makes this leader ask itself and its peers for room for `bytes`.
+    pub(super) fn want_room(&mut self, now: Mono, bytes: u64) {
+        let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES).min(ROOM_MAX_BYTES);
+        let earlier = self
+            .flow
+            .wanted
+            .replace((bytes, now + self.room_lifetime()));
+        if earlier.is_none_or(|(earlier, _)| earlier < bytes) {
+            self.request_room(now, bytes);
+        }
+    }
+
+    fn request_room(&mut self, now: Mono, bytes: u64) {
+        self.ask_store(now, bytes);
+        for peer in self.core.members.peer_set().ascending() {
+            let answers = self.followers.answers(now, peer, &self.core);
+            self.flow.peers.on_request(now, peer, answers);
+        }
+        self.core
+            .send_control(Destination::Peers, Control::RoomRequest(bytes));
+        self.flow.repeat_at = now + self.core.config.heartbeat;
+        self.update_limit(now);
+    }
+
+    /// Keeps the room of the followers known while it is needed. A leader does this at each heartbeat.
+    #[inline]
+    pub(super) fn renew_room(&mut self, now: Mono) {
+        let in_flight = self.core.proposer.bytes_in_flight() as u64;
+        if in_flight > ALLOWANCE_BYTES && self.flow.is_enabled && now >= self.flow.repeat_at {
+            self.provide_for_proposals(now);
+        }
+        match self.flow.wanted {
+            Some((_, until)) if until <= now => self.stop_wanting_room(),
+            Some((bytes, _)) if now >= self.flow.repeat_at => self.request_room(now, bytes),
+            _ => {}
+        }
+    }
+
+    /// Wants room for the largest value in flight, which an earlier leader may have proposed. If no
+    /// quorum can get that room, the followers must try to log the value without it.
+    fn provide_for_proposals(&mut self, now: Mono) {
+        let proposals = self.core.proposer.proposals_from(self.applied());
+        let largest = proposals
+            .map(|(_, value)| value.0.len() as u64)
+            .max()
+            .unwrap_or(0);
+        let wanted = self.flow.wanted.map_or(0, |(bytes, _)| bytes);
+        self.want_room(now, wanted.max(largest));
+        if self.is_oversized(largest)
+            && self.is_room_refused(now, largest)
+            && let Some(below) = self.core.proposer.next()
+        {
+            self.core
+                .send_control(Destination::Peers, Control::AcceptBacklog { below });
+            self.core.proposer.end_backoff(now);
+        }
+    }
+
+    pub(super) fn stop_wanting_room(&mut self) {
+        if self.flow.wanted.take().is_some() {
+            self.flow.peers.forget_reports();
+            self.core.proposer.max_bytes = ALLOWANCE_BYTES as usize;
+        }
+    }
+
+    fn room_of(&self, now: Mono, node: NodeId) -> RoomReport {
+        if node == self.core.config.node {
+            return self.flow.own.report(now);
+        }
+        let mut report = self.flow.peers.of(now, node, self.core.config.election_min);
+        if self.peer_space.of(node).is_some() {
+            report.held_bytes = 0;
+        }
+        report
+    }
+
+    /// Whether the room of this leader, and of a quorum of the voters that answer it, satisfies `test`.
+    fn has_quorum_with(&self, now: Mono, test: impl Fn(RoomReport) -> bool) -> bool {
+        let passes = |node: &NodeId| test(self.room_of(now, *node));
+        let voters = self.answering_voters(now).filter(passes).collect();
+        passes(&self.core.config.node) && self.core.members.quorum().is_reached(voters)
+    }
+
+    fn is_room_refused(&self, now: Mono, bytes: u64) -> bool {
+        let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES);
+        self.has_quorum_with(now, |_| true)
+            && !self.has_quorum_with(now, |it| bytes < it.refused_bytes)
+    }
+
+    /// Sets the limit of the bytes in flight to the most room that this leader and a quorum hold.
+    pub(super) fn update_limit(&mut self, now: Mono) {
+        if self.flow.wanted.is_some() {
+            let nodes = self.answering_voters(now).chain([self.core.config.node]);
+            let held = nodes.map(|node| self.room_of(now, node).held_bytes);
+            let most = held
+                .filter(|bytes| self.has_quorum_with(now, |it| it.held_bytes >= *bytes))
+                .max();
+            self.core.proposer.max_bytes = most.unwrap_or(0).max(ALLOWANCE_BYTES) as usize;
+        }
+    }
+
+    /// Handles the first queued command, which has `bytes` and which the limit holds back.
+    #[cold]
+    pub(super) fn await_room(&mut self, now: Mono, bytes: usize, fx: &mut Effects) {
+        let limit = self.core.proposer.max_bytes;
+        self.want_room(now, if bytes > limit { bytes } else { 2 * limit } as u64);
+        let shortage = self.cluster_shortage(now);
+        let is_refused = self.is_room_refused(now, bytes as u64);
+        let (proposer, config) = (&mut self.core.proposer, &self.core.config);
+        let Some(first) = proposer
+            .commands()
+            .next()
+            .filter(|_| bytes > proposer.max_bytes)
+        else {
+            // The command fits once the slots before it are chosen, if it does not fit now.
+            self.has_deferred_work |= proposer.blocked_bytes().is_none();
+            return;
+        };
+        let is_short = is_refused || shortage > Shortage::None;
+        let operation = first.operation.as_ref();
+        let is_deletion = operation.is_some_and(|(_, it)| self.executor.machine().frees_space(it));
+        if is_short && is_deletion && bytes <= config.batch_bytes as usize {
+            // Nothing else can end the shortage.
+            proposer.max_bytes = bytes;
+        } else if is_short || now - first.since > config.election_max {
+            let shortage = if is_refused {
+                Shortage::Exhausted
+            } else {
+                shortage
+            };
+            let refused = proposer.take(1);
+            self.commands
+                .refuse_for_space(refused, shortage, &mut self.core, fx);
+        } else {
+            return;
+        }
+        self.has_deferred_work = true;
+    }
+}
