@@ -13,6 +13,7 @@ use synod_engine::options::Options;
 use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Span;
+use synod_port::files::FileName;
 use tokio::runtime;
 use tokio::sync::{mpsc, oneshot};
 
@@ -22,6 +23,7 @@ use crate::cluster::{Cluster, Secret};
 use crate::data_dir::{DataDir, Manifest};
 use crate::disk::{DiskThreads, Files};
 use crate::error::HostError;
+use crate::founding;
 use crate::log_storage::LogStorage;
 use crate::names::{Address, ClusterName, MemberName, NodeName};
 use crate::net::envelope::OVERHEAD_BYTES;
@@ -85,7 +87,8 @@ impl Host {
     ) -> Result<(), HostError> {
         let mut manifest = Manifest::of_founder(cluster, node)?;
         manifest.flush = log.flush();
-        let files = Node::<KeyValue, ()>::format_on(&manifest.config(), log.medium());
+        let mut files = Node::<KeyValue, ()>::format_on(&manifest.config(), log.medium());
+        files.extend(FileName::new(founding::FILE).map(|name| (name, Vec::new())));
         DataDir::create(dir.as_ref())?.format(&manifest, files)
     }
 
@@ -453,11 +456,13 @@ impl HostBuilder {
             peers: peer_sender,
             clients: client_sender,
         });
+        let versions = node.machine().machine_versions();
+        let own_version = founding::own_version(&self.dir, &manifest, versions)?;
         let files = Files::new(self.dir).with_flush(manifest.flush.unwrap_or_default());
         let threads = DiskThreads::start(files, &done)?;
         let mut event_loop = EventLoop::new(
             (node, self.options.policy),
-            manifest.clone(),
+            (manifest.clone(), own_version),
             (
                 transport.clone(),
                 threads,

@@ -42,6 +42,7 @@ mod data_dir;
 mod directory;
 mod disk;
 mod error;
+mod founding;
 mod host;
 mod log_storage;
 mod names;

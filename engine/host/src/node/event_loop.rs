@@ -156,7 +156,7 @@ pub(crate) struct EventLoop<M: StreamingStateMachine, P: Probe> {
 impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> EventLoop<M, P> {
     pub(crate) fn new(
         (node, policy): (Node<M, P>, synod_engine::leadership::Policy),
-        manifest: Manifest,
+        (manifest, own_version): (Manifest, synod_engine::membership::MachineVersion),
         (transport, disk, inboxes): (Arc<dyn Transport>, DiskThreads, Inboxes),
         (max_clients, max_request_bytes): (usize, usize),
         hook: NotificationHook,
@@ -173,7 +173,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             notifications: Vec::new(),
             halt: None,
         };
-        let operator = Operator::new(&manifest, policy);
+        let operator = Operator::new(&manifest, own_version, policy);
         let refusal_rate = (Instant::now(), 0);
         Self {
             node,

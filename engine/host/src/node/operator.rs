@@ -6,7 +6,7 @@ use synod_engine::ids::Slot;
 use synod_engine::io::Input;
 use synod_engine::leadership::{Policy, TransferError};
 use synod_engine::membership::{
-    ChangeError, ChangeProgress, ClusterVersion, Generation, MachineVersion, MembershipChange,
+    ChangeError, ChangeProgress, ClusterVersion, MachineVersion, MembershipChange,
 };
 use synod_engine::node::Node;
 use synod_engine::probe::Probe;
@@ -74,12 +74,16 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    pub(super) fn new(manifest: &Manifest, policy: Policy) -> Self {
+    pub(super) fn new(
+        manifest: &Manifest,
+        own_machine_version: MachineVersion,
+        policy: Policy,
+    ) -> Self {
         Self {
             cluster: manifest.cluster.id,
             policy,
             own_version: ClusterVersion(manifest.version).min(ClusterVersion::LATEST),
-            own_machine_version: MachineVersion::FIRST,
+            own_machine_version,
             client_delay: None,
             is_resigned: false,
             was_removed: false,
@@ -87,18 +91,13 @@ impl Operator {
         }
     }
 
-    /// Chooses the newest machine version for a new cluster, and else the oldest that this build can serve.
+    /// Makes clients wait if the cluster may be about to start at a later machine version.
     pub(super) fn on_recovered<M: StreamingStateMachine, P: Probe>(&mut self, node: &Node<M, P>) {
-        let (oldest, newest) = node.machine().machine_versions().into_inner();
-        let is_new = self.own_version == ClusterVersion::LATEST
-            && node
-                .member_id()
-                .is_some_and(|it| it.generation == Generation::FOUNDER)
-            && node
-                .applied_state()
-                .is_some_and(|(applied, _)| applied == Slot(0));
-        self.own_machine_version = if is_new { newest } else { oldest };
-        self.client_delay = (is_new && newest > MachineVersion::FIRST).then_some(Mono(u64::MAX));
+        let is_empty = node
+            .applied_state()
+            .is_some_and(|(applied, _)| applied == Slot(0));
+        let raises = self.own_machine_version > MachineVersion::FIRST;
+        self.client_delay = (is_empty && raises).then_some(Mono(u64::MAX));
     }
 
     /// Whether requests must wait, so that the first ones do not run under older rules.

@@ -3,7 +3,7 @@
 use synod_engine::membership::MachineVersion;
 use synod_host::{Host, MemberEdit, offline};
 
-use crate::harness::{LocalCluster, add, free_address, name, under_load};
+use crate::harness::{LocalCluster, add, eventually, free_address, name, under_load};
 use crate::machine::Build;
 
 #[track_caller]
@@ -16,11 +16,6 @@ fn assert_refused<T>(result: Result<T, impl ToString>, words: &str) {
 fn a_cluster_is_upgraded_and_rolled_back_under_load() {
     let mut local = LocalCluster::of_builds(3, || Build::of(1..=1));
     let (client, mut admin) = (local.client(), local.admin());
-    // A node that has applied nothing would start the cluster at its newest version.
-    add(&client);
-    for node in ["r1", "r2", "r3"] {
-        assert!(local.snapshot(name(node), 60));
-    }
     under_load(&client, || {
         for (node, newest) in [("r1", 3), ("r2", 3), ("r1", 1), ("r3", 3)] {
             local.install(name(node), Build::of(1..=newest)).unwrap();
@@ -107,5 +102,55 @@ fn a_new_cluster_starts_at_the_newest_version_and_a_restored_one_keeps_it() {
             admin.change_members(&edit, false).unwrap().machine_version,
             3
         );
+    }
+}
+
+#[test]
+fn a_founder_that_has_applied_nothing_does_not_raise_an_old_cluster() {
+    let mut local = LocalCluster::formatted(3);
+    // r3 has run with the old build, but has never reached the others.
+    local.install(name("r3"), Build::of(1..=1)).unwrap();
+    local.hosts.clear();
+    for node in ["r1", "r2"] {
+        local.install(name(node), Build::of(1..=1)).unwrap();
+    }
+    add(&local.client());
+    local.install_everywhere(|| Build::of(1..=2));
+    eventually("r3 leads", || {
+        local.admin().transfer_leadership(Some(name("r3"))).is_ok()
+    });
+    eventually("the cluster version is raised", || {
+        local.status(name("r3")).version == 3
+    });
+    // A raise of the machine version would have been requested together with that one.
+    local.admin().raise_version().unwrap();
+    add(&local.client());
+    assert_eq!(local.status(name("r3")).machine_version, 1);
+}
+
+#[test]
+fn a_new_cluster_is_raised_although_its_founders_have_restarted() {
+    for is_from_an_older_release in [false, true] {
+        let mut local = LocalCluster::formatted(3);
+        for node in ["r1", "r2"].map(name) {
+            if is_from_an_older_release {
+                std::fs::remove_file(local.dir(node).join("first-machine-version")).unwrap();
+            }
+            local.install(node, Build::of(1..=2)).unwrap();
+        }
+        add(&local.client());
+        for node in ["r1", "r2"].map(name) {
+            assert!(local.snapshot(node, 60));
+            local.install(node, Build::of(1..=3)).unwrap();
+        }
+        add(&local.client());
+        local
+            .install_with(name("r3"), Build::of(1..=3), |it| {
+                it.options.policy.may_lead = false
+            })
+            .unwrap();
+        eventually("the raise", || {
+            local.status(name("r1")).machine_version == 2
+        });
     }
 }
