@@ -17,11 +17,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) async fn run(host: HostHandle, resp: Arc<RespServer>, quota_bytes: u64) {
     let mut warned_at: Option<Instant> = None;
     loop {
-        let status = host.status().await;
-        let is_leader = status.as_ref().is_some_and(|it| it.is_leader());
-        if status.is_some_and(|it| it.leader.is_some()) {
-            resp.discovery.on_leader_known();
-        }
+        let is_leader = host.status().await.is_some_and(|it| it.is_leader());
         let read = |timed: &TimedStore| {
             let store = &timed.store;
             store.clock().map(|_| {

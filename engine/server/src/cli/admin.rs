@@ -288,10 +288,22 @@ impl Snapshot {
 
 pub(super) fn raise_version(target: &Target, output: Output) -> Result {
     let mut admin = target.admin()?;
-    let version = admin.raise_version()?.version;
-    let machine_version = admin
-        .raise_machine_version(crate::store::MACHINE_VERSION)?
-        .machine_version;
+    let leader = admin.raise_version()?;
+    let (version, mut machine_version) = (leader.version, leader.machine_version);
+    // If no member has a later machine version, the raise is complete. If only some have, it fails.
+    let nodes = admin
+        .survey()
+        .into_iter()
+        .filter_map(|(_, status)| status.ok());
+    let members = nodes.filter(|node| leader.members.iter().any(|it| it.member == node.member));
+    if members
+        .chain([leader.clone()])
+        .any(|it| it.max_machine_version > machine_version)
+    {
+        machine_version = admin
+            .raise_machine_version(crate::store::MACHINE_VERSION)?
+            .machine_version;
+    }
     output.print(
         &format!("the cluster version is {version}, and the machine version {machine_version}"),
         &json!({ "version": version, "machine_version": machine_version }),

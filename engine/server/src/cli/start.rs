@@ -196,6 +196,7 @@ impl Arguments {
         let discovery = Discovery::new(self.sentinel_name, advertised);
         let resp = RespServer::new(handle.clone(), password, max_connections, discovery);
         handle.runtime().spawn(resp.clone().accept(resp_listener));
+        handle.runtime().spawn(resp.clone().observe_node());
         let quota = self
             .quota
             .map_or_else(memory::default_quota_bytes, |it| it.as_u64());

@@ -1,20 +1,28 @@
 //! Answers the commands with which a client asks a Redis Sentinel for its server.
 //!
 //! Every node serves every command, so each names itself, unless it is cut off from the leader. A client
-//! that lists all nodes as its sentinels therefore ends at one that works.
+//! that lists all nodes as its sentinels therefore ends at one that works. Some clients ask only once, and
+//! then wait for an event. The leader therefore publishes its own address when it loses a member.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use redis_protocol::resp2::types::BorrowedFrame::BulkString;
-use synod_host::Address;
+use synod_host::{Address, HostHandle, NodeName, NodeStatus};
+use tokio::sync::watch;
 
 use super::reply::Replies;
 use crate::store::syntax::{SyntaxError, arity, shown};
 
 /// How long a node without a leader still names itself. An election is no reason to leave it.
 const LEADERLESS: Duration = Duration::from_secs(2);
+/// How long the leader misses a member before it calls clients away from it.
+const UNREACHABLE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The channel on which Sentinel publishes a new address.
+pub(super) const SWITCH_CHANNEL: &[u8] = b"+switch-master";
 /// How many hosts that have asked for the address are remembered.
 const MAX_ASKERS: usize = 1024;
 
@@ -49,7 +57,9 @@ impl Question {
 pub(crate) struct Discovery {
     name: String,
     address: Address,
-    leader_known_at: Mutex<Option<Instant>>,
+    is_up: AtomicBool,
+    /// Changes whenever the node publishes its address.
+    pub(super) switches: watch::Sender<()>,
     askers: Mutex<VecDeque<String>>,
 }
 
@@ -58,13 +68,37 @@ impl Discovery {
         Self {
             name,
             address,
-            leader_known_at: Mutex::default(),
+            is_up: AtomicBool::new(false),
+            switches: watch::Sender::default(),
             askers: Mutex::default(),
         }
     }
 
-    pub(crate) fn on_leader_known(&self) {
-        *lock(&self.leader_known_at) = Some(Instant::now());
+    /// Follows the node's status, as long as its event loop runs. Only an observation counts, so a
+    /// long step of the node is no time without a leader.
+    pub(crate) async fn observe(&self, host: HostHandle) {
+        let (mut leaderless_since, mut losses) = (None, MemberLosses::default());
+        loop {
+            let (status, now) = (host.status().await, Instant::now());
+            if status.as_ref().is_some_and(|it| it.leader.is_some()) {
+                leaderless_since = None;
+                self.is_up.store(true, Relaxed);
+            } else if now - *leaderless_since.get_or_insert(now) >= LEADERLESS {
+                self.is_up.store(false, Relaxed);
+            }
+            if status.is_some_and(|it| losses.has_new_loss(&it, now)) {
+                self.switches.send_replace(());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Appends the event that calls a subscriber to this node. The old address is not known here, so
+    /// the new one stands in for it.
+    pub(super) fn publish_address(&self, replies: &mut Replies) {
+        let (host, port) = split(self.address.as_str());
+        let event = format!("{} {host} {port} {host} {port}", self.name);
+        replies.published(SWITCH_CHANNEL, event.as_bytes());
     }
 
     /// Whether the host of `remote` has asked for this node's address. Such a client may then check
@@ -74,7 +108,7 @@ impl Discovery {
     }
 
     pub(super) fn answer(&self, question: &Question, remote: &str, replies: &mut Replies) {
-        let is_up = lock(&self.leader_known_at).is_some_and(|at| at.elapsed() < LEADERLESS);
+        let is_up = self.is_up.load(Relaxed);
         match question {
             Question::Address(name) if *name == self.name.as_bytes() && is_up => {
                 let mut askers = lock(&self.askers);
@@ -119,6 +153,31 @@ impl Discovery {
             ("quorum", "1"),
         ];
         replies.map(&fields.map(|(name, value)| (name, BulkString(value.as_bytes()))));
+    }
+}
+
+/// Finds the members that have become unreachable, or have been removed.
+#[derive(Default)]
+struct MemberLosses {
+    /// The nodes that clients may use, each with the time since which this leader has missed it.
+    usable: BTreeMap<NodeName, Option<Instant>>,
+}
+
+impl MemberLosses {
+    fn has_new_loss(&mut self, status: &NodeStatus, now: Instant) -> bool {
+        self.usable.values_mut().for_each(|missed_since| {
+            *missed_since = status.is_leader().then(|| missed_since.unwrap_or(now));
+        });
+        let present = status
+            .members
+            .iter()
+            .filter(|it| it.reachable != Some(false));
+        self.usable
+            .extend(present.map(|it| (it.member.node(), None)));
+        let before = self.usable.len();
+        self.usable
+            .retain(|_, since| since.is_none_or(|it| now - it < UNREACHABLE));
+        self.usable.len() < before
     }
 }
 

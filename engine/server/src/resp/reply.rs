@@ -83,6 +83,15 @@ impl Replies {
         self.frame(&BorrowedFrame::Integer(count));
     }
 
+    /// A message on a channel to which the connection has subscribed.
+    pub(super) fn published(&mut self, channel: &[u8], message: &[u8]) {
+        self.bytes
+            .extend(if self.is_resp3 { b">3\r\n" } else { b"*3\r\n" });
+        [b"message", channel, message]
+            .iter()
+            .for_each(|it| self.bulk(it));
+    }
+
     /// The reply to an `EXEC` whose watched keys have changed.
     pub(super) fn null_array(&mut self) {
         let null: &[u8] = if self.is_resp3 { b"_\r\n" } else { b"*-1\r\n" };

@@ -53,7 +53,7 @@ pub(crate) struct RespServer {
     pub counters: RespCounters,
     /// The level that the node has applied.
     pub level: watch::Sender<FeatureLevel>,
-    pub discovery: Discovery,
+    discovery: Discovery,
 }
 
 impl RespServer {
@@ -87,6 +87,11 @@ impl RespServer {
             }
         })
         .await;
+    }
+
+    /// Keeps the answers of [`Discovery`] current.
+    pub(crate) async fn observe_node(self: Arc<Self>) {
+        self.discovery.observe(self.host.clone()).await;
     }
 
     pub(crate) fn open_connections(&self) -> usize {
@@ -179,6 +184,7 @@ impl RespServer {
         let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
         let mut session = Session::new(id.cast_signed(), self.password.clone());
         let mut draining = self.draining.subscribe();
+        let mut switches = None;
         let login_by = Instant::now() + LOGIN;
         loop {
             let mut rest = &input.bytes[..];
@@ -230,11 +236,20 @@ impl RespServer {
                 }
                 Step::Read => {
                     let is_anonymous = !session.is_authenticated();
+                    let switch = async {
+                        switches
+                            .get_or_insert_with(|| self.discovery.switches.subscribe())
+                            .changed()
+                            .await
+                    };
                     tokio::select! {
                         biased;
                         _ = draining.wait_for(|draining| *draining) => return None,
                         () = async { sleep_until(login_by).await }, if is_anonymous => {
                             return Some("the client did not authenticate within 10 s".to_owned());
+                        }
+                        _ = switch, if session.awaits_switch => {
+                            self.discovery.publish_address(&mut session.replies);
                         }
                         has_more = input.read() => has_more.then_some(())?,
                     }

@@ -4,7 +4,7 @@ use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
 use synod_host::{Call, CallError, Secret};
 
 use super::commands::{DEFAULT_USER, Login, Request, all_commands, interpret};
-use super::discovery::Question;
+use super::discovery::{Question, SWITCH_CHANNEL};
 use super::error::RequestError;
 use super::reply::Replies;
 use super::request::parse;
@@ -72,6 +72,8 @@ pub(super) struct Session {
     pub level: FeatureLevel,
     /// The number of commands that the client has sent.
     pub commands: u64,
+    /// Whether the client has subscribed to [`SWITCH_CHANNEL`].
+    pub awaits_switch: bool,
 }
 
 impl Session {
@@ -87,6 +89,7 @@ impl Session {
             in_flight: InFlight::Pipeline,
             level: FeatureLevel::Initial,
             commands: 0,
+            awaits_switch: false,
         }
     }
 
@@ -327,9 +330,12 @@ impl Session {
                     .frame(&Array(&[BulkString(b"master"), Integer(0), Array(&[])]))
             }
             Request::Sentinel(question) => return Ok(Some(Step::Sentinel(question))),
-            Request::Subscribe(channels) => (1..)
-                .zip(channels)
-                .for_each(|(count, it)| self.replies.subscribed(it, count)),
+            Request::Subscribe(channels) => {
+                self.awaits_switch |= channels.contains(&SWITCH_CHANNEL);
+                (1..)
+                    .zip(channels)
+                    .for_each(|(count, it)| self.replies.subscribed(it, count));
+            }
             Request::Auth(login) => {
                 self.log_in(&login)?;
                 self.replies.simple("OK");

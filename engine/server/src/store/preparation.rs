@@ -13,7 +13,7 @@ use super::effects::Effects;
 use super::keyspace::Mark;
 use super::limits::{Allowance, check_room};
 use super::operation::{Mode, Parsed, has_script};
-use super::script::{self, Abort, CompiledScript};
+use super::script::{self, Abort, CompiledScript, Deadline};
 use super::script_cache::{ScriptCache, sha1_hex};
 use super::{CommandError, Operation, Response, StateMachine, Store, updates};
 
@@ -22,8 +22,6 @@ const BATCH_TIME: Duration = Duration::from_millis(20);
 const BATCH_BYTES: usize = 1 << 20;
 /// The most bytes of the writes and the result of one operation. A batch thus stays below 16 MiB.
 const MAX_EFFECT_BYTES: usize = 14 << 20;
-/// The revisions after which the cache notes the use of a script again, which logs its text.
-const CACHE_REFRESH_REVISIONS: u64 = 1024;
 
 /// Implements [`StateMachine::prepare_batch`]. `clock_millis` is a current reading of the store's clock.
 pub(super) fn prepare(
@@ -171,7 +169,7 @@ impl<'a> Trial<'a> {
         commands: &[Command<'_>],
         result: &mut Vec<u8>,
     ) -> Result<bool, Abort> {
-        let deadline = Instant::now() + script::TIME_LIMIT;
+        let mut deadline = Deadline::after(script::TIME_LIMIT);
         for command in commands {
             let start = result.len();
             match *command {
@@ -181,9 +179,13 @@ impl<'a> Trial<'a> {
                     ref arguments,
                 } => {
                     if let Some((script, _)) = self.load(script, self.may_grow, deadline, result)? {
-                        script.run(keys, arguments, result, &mut |command, result| {
-                            self.execute(command, result)
-                        })?;
+                        script.run(
+                            &mut deadline,
+                            keys,
+                            arguments,
+                            result,
+                            &mut |command, result| self.execute(command, result),
+                        )?;
                     }
                 }
                 Command::LoadScript { source } => {
@@ -208,7 +210,7 @@ impl<'a> Trial<'a> {
         &mut self,
         script: Script<'_>,
         caches: bool,
-        deadline: Instant,
+        deadline: Deadline,
         result: &mut Vec<u8>,
     ) -> Result<Option<(CompiledScript, Vec<u8>)>, Abort> {
         let found = check_room(result.len()).and_then(|()| self.store.scripts.source_of(script));
@@ -222,18 +224,10 @@ impl<'a> Trial<'a> {
         let Some(compiled) = CompiledScript::new(source, deadline, result)? else {
             return Ok(None);
         };
-        let refreshed = self
-            .store
-            .keyspace
-            .revision()
-            .saturating_sub(CACHE_REFRESH_REVISIONS);
-        if caches
-            && self
-                .store
-                .scripts
-                .last_use(&digest)
-                .is_none_or(|it| it < refreshed && self.may_grow)
-        {
+        // Noting a use logs the script's text, so it waits until the script nears its eviction.
+        let (scripts, revision) = (&self.store.scripts, self.store.keyspace.revision());
+        let is_due = |last_use| last_use < revision && self.may_grow && scripts.is_ageing(last_use);
+        if caches && scripts.last_use(&digest).is_none_or(is_due) {
             let source = &source.to_vec();
             self.store.cache_script(source);
             self.writes.push(&Command::LoadScript { source });

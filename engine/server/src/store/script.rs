@@ -3,6 +3,7 @@
 //! A thread has one interpreter. `sandbox.lua` keeps a script from leaving anything in it, and from entering a
 //! loop in C that the time limit could not end.
 
+mod deadline;
 mod json;
 mod library;
 mod pattern;
@@ -11,17 +12,22 @@ mod values;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use mlua::chunk::ChunkMode;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, Variadic, VmState};
 
+pub(super) use self::deadline::Deadline;
 use super::command::Command;
 use super::response::Response;
 use super::syntax;
 
-/// The time for a script, or for all scripts of a transaction.
-pub(super) const TIME_LIMIT: Duration = Duration::from_secs(1);
+/// The CPU time for a script, or for all scripts of a transaction. The longest script of machine
+/// version 1 takes about 2 s.
+pub(super) const TIME_LIMIT: Duration = Duration::from_millis(2500);
+/// The CPU time for turning one reply, argument list or JSON text into Lua values. That takes
+/// milliseconds, unless the strings collide in Lua's hash function, which skips bytes of long ones.
+const CONVERSION_LIMIT: Duration = Duration::from_secs(1);
 pub(super) const MAX_SOURCE_BYTES: usize = 64 << 10;
 const MAX_MEMORY_BYTES: usize = 64 << 20;
 /// An interpreter with more memory, or with more compiled scripts, is replaced before the next script.
@@ -29,6 +35,7 @@ const MAX_IDLE_BYTES: usize = 8 << 20;
 const MAX_COMPILED: usize = 512;
 /// One instruction can copy the largest string, so the clock is read often.
 const INSTRUCTIONS_PER_CHECK: u32 = 64;
+const STRINGS_PER_CHECK: u32 = 16;
 
 thread_local! {
     static INTERPRETER: RefCell<Option<Rc<Interpreter>>> = const { RefCell::new(None) };
@@ -37,8 +44,10 @@ thread_local! {
 /// A limit that ends a script and undoes its writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(super) enum Abort {
-    #[error("the script or its transaction exceeded the time limit of 1 s")]
+    #[error("the script or its transaction exceeded the time limit of 2.5 s")]
     Time,
+    #[error("the script exceeded the time limit of 1 s for reading one list of strings")]
+    Conversion,
     #[error("the script exceeded the limit of 64 MiB of memory, or its stack")]
     Memory,
     #[error("the script's result exceeds 8 MiB, 65,536 values or 16 levels")]
@@ -52,15 +61,15 @@ pub(super) type Execute<'a> = dyn FnMut(&Command<'_>, &mut Vec<u8>) -> Result<()
 
 /// The limits of the running script.
 struct Limits {
-    deadline: Cell<Instant>,
+    deadline: RefCell<Deadline>,
     exceeded: Cell<Option<Abort>>,
 }
 
 impl Limits {
     fn check_time(&self) -> mlua::Result<()> {
-        match Instant::now() < self.deadline.get() {
-            true => Ok(()),
-            false => Err(self.exceed(Abort::Time)),
+        match self.deadline.borrow_mut().has_passed() {
+            true => Err(self.exceed(Abort::Time)),
+            false => Ok(()),
         }
     }
 
@@ -68,6 +77,40 @@ impl Limits {
     fn exceed(&self, abort: Abort) -> mlua::Error {
         self.exceeded.update(|first| first.or(Some(abort)));
         mlua::Error::external(abort)
+    }
+}
+
+/// Creates the strings of one value that enters Lua, within the time limits.
+struct Conversion<'a> {
+    lua: &'a Lua,
+    limits: &'a Limits,
+    strings: u32,
+    /// Set after the first [`STRINGS_PER_CHECK`] strings.
+    deadline: Option<Deadline>,
+}
+
+impl<'a> Conversion<'a> {
+    const fn new(lua: &'a Lua, limits: &'a Limits) -> Self {
+        Self {
+            lua,
+            limits,
+            strings: 0,
+            deadline: None,
+        }
+    }
+
+    fn string(&mut self, bytes: impl AsRef<[u8]>) -> mlua::Result<Value> {
+        self.strings += 1;
+        if self.strings.is_multiple_of(STRINGS_PER_CHECK) {
+            self.limits.check_time()?;
+            let deadline = self
+                .deadline
+                .get_or_insert_with(|| Deadline::after(CONVERSION_LIMIT));
+            if deadline.has_passed() {
+                return Err(self.limits.exceed(Abort::Conversion));
+            }
+        }
+        self.lua.create_string(bytes).map(Value::String)
     }
 }
 
@@ -87,7 +130,7 @@ impl Interpreter {
             LuaOptions::new(),
         )?;
         let limits = Rc::new(Limits {
-            deadline: Instant::now().into(),
+            deadline: Deadline::after(TIME_LIMIT).into(),
             exceeded: None.into(),
         });
         let sandbox = lua
@@ -163,11 +206,11 @@ impl CompiledScript {
     /// Compiles a script that must end by `deadline`. If it is invalid, appends the failure to `result`.
     pub(super) fn new(
         source: &[u8],
-        deadline: Instant,
+        deadline: Deadline,
         result: &mut Vec<u8>,
     ) -> Result<Option<Self>, Abort> {
         let interpreter = Interpreter::of_thread().map_err(|_| Abort::Memory)?;
-        interpreter.limits.deadline.set(deadline);
+        interpreter.limits.deadline.replace(deadline);
         let failure = match (source.len() <= MAX_SOURCE_BYTES).then(|| interpreter.compile(source))
         {
             Some(Ok(function)) => {
@@ -186,9 +229,10 @@ impl CompiledScript {
         Ok(None)
     }
 
-    /// Runs the script, and appends its response to `result`.
+    /// Runs the script, and appends its response to `result`. Leaves the time that remains in `deadline`.
     pub(super) fn run(
         self,
+        deadline: &mut Deadline,
         keys: &[&[u8]],
         arguments: &[&[u8]],
         result: &mut Vec<u8>,
@@ -203,13 +247,19 @@ impl CompiledScript {
                 response.clear();
                 limits.check_time()?;
                 call_command(&words, &mut response, execute).map_err(|it| limits.exceed(it))?;
-                values::to_lua(lua, Response::first(&response).unwrap_or(Response::Nil))
+                let response = Response::first(&response).unwrap_or(Response::Nil);
+                values::to_lua(&mut Conversion::new(lua, limits), response)
             })?;
-            let [keys, arguments] = [keys, arguments]
-                .map(|it| values::list(lua, it.iter().copied().map(Response::Value)));
+            let [keys, arguments] = [keys, arguments].map(|it| {
+                values::list(
+                    &mut Conversion::new(lua, limits),
+                    it.iter().copied().map(Response::Value),
+                )
+            });
             let value = run.call((&self.function, keys?, arguments?, call))?;
             values::encode(&value, result).map_err(|it| limits.exceed(it))
         });
+        *deadline = *limits.deadline.borrow();
         match (outcome, limits.exceeded.get()) {
             (Ok(()), None) => Ok(()),
             _ => Err(self.interpreter.abort()),

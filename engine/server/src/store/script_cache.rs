@@ -1,6 +1,9 @@
 //! The scripts that `EVALSHA` can run. They are replicated, so a client may load a script at one node and
 //! run it at another.
 
+use std::cell::Cell;
+use std::cmp::Reverse;
+
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use synod_engine::key_value::{Entry, KeyValue};
 use synod_engine::state_machine::StateMachine;
@@ -11,6 +14,16 @@ use super::{CommandError, Script};
 pub(super) const CAPACITY_BYTES: usize = 1 << 20;
 /// The bytes that a script counts besides its text.
 const OVERHEAD_BYTES: usize = 1 << 10;
+
+/// A script is ageing once the scripts with a later noted use have this many bytes.
+const AGEING_BYTES: usize = CAPACITY_BYTES / 16;
+/// No script is ageing in a cache with fewer bytes.
+const ROOMY_BYTES: usize = CAPACITY_BYTES / 4;
+
+thread_local! {
+    /// The digest of a cache, and the latest noted use of an ageing script in it.
+    static AGEING: Cell<Option<(u64, Option<u64>)>> = const { Cell::new(None) };
+}
 
 /// The text of each script by its digest. The metadata is the store's revision at the last use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -37,6 +50,31 @@ impl ScriptCache {
         Some(u64::from_be_bytes(
             self.0.entry(digest)?.metadata.try_into().ok()?,
         ))
+    }
+
+    /// Whether a script with this [`last_use`](Self::last_use) is no longer among the most recent ones.
+    pub(super) fn is_ageing(&self, last_use: u64) -> bool {
+        let known = AGEING.get().filter(|(digest, _)| *digest == self.digest());
+        let latest = known.map_or_else(|| self.latest_ageing_use(), |(_, latest)| latest);
+        AGEING.set(Some((self.digest(), latest)));
+        Some(last_use) <= latest
+    }
+
+    fn latest_ageing_use(&self) -> Option<u64> {
+        let mut scripts = Vec::from_iter(
+            self.entries()
+                .map(|it| (Reverse(it.metadata), size(it.value))),
+        );
+        if scripts.iter().map(|(_, bytes)| bytes).sum::<usize>() < ROOMY_BYTES {
+            return None;
+        }
+        scripts.sort_unstable();
+        let mut newer = 0;
+        let (Reverse(last_use), _) = scripts.into_iter().find(|(_, bytes)| {
+            newer += bytes;
+            newer - bytes >= AGEING_BYTES
+        })?;
+        Some(u64::from_be_bytes(last_use.try_into().ok()?))
     }
 
     /// Adds a script or notes its use, and returns its digest.

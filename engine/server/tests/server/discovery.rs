@@ -1,6 +1,8 @@
 //! The commands with which a client of Redis Sentinel finds a node.
 
-use crate::harness::{Server, eventually, format_cluster, resp};
+use std::io::{Read, Write};
+
+use crate::harness::{Server, connect, eventually, format_cluster, lead, resp};
 
 #[test]
 fn a_node_names_itself_while_it_has_a_leader() {
@@ -47,4 +49,50 @@ fn a_node_names_itself_while_it_has_a_leader() {
         resp(&first.report, "SENTINEL masters").contains("s_down")
     });
     assert_eq!(ask(&first, "locks"), "*-1");
+}
+
+#[test]
+fn the_leader_publishes_its_address_when_a_node_dies() {
+    for victim in [1, 0] {
+        let root = format_cluster(3);
+        let start = |node| Server::start(root.path(), node, "--advertise-resp host:7");
+        let mut nodes = Vec::from(["r1", "r2", "r3"].map(start));
+        lead(root.path(), "r1");
+        let confirmation = b"*3\r\n$9\r\nsubscribe\r\n$14\r\n+switch-master\r\n:1\r\n";
+        let mut subscribers = Vec::from_iter(nodes.iter().map(|it| connect(&it.report["resp"])));
+        for subscriber in &mut subscribers {
+            subscriber
+                .write_all(b"SUBSCRIBE +switch-master\r\n")
+                .unwrap();
+            subscriber
+                .read_exact(&mut vec![0; confirmation.len()])
+                .unwrap();
+            subscriber.set_nonblocking(true).unwrap();
+        }
+        drop((nodes.remove(victim), subscribers.remove(victim)));
+        let mut events = Vec::new();
+        eventually("an event", || {
+            subscribers
+                .iter_mut()
+                .for_each(|it| _ = it.read_to_end(&mut events));
+            events
+                .ends_with(b"message\r\n$14\r\n+switch-master\r\n$22\r\nmymaster host 7 host 7\r\n")
+        });
+    }
+}
+
+#[test]
+fn a_busy_leader_does_not_report_itself_down() {
+    let root = format_cluster(1);
+    let node = Server::start(root.path(), "r1", "");
+    assert_eq!(resp(&node.report, "SET lock me PX 60000"), "+OK");
+    let is_up = || !resp(&node.report, "SENTINEL masters").contains("s_down");
+    eventually("the node is up", is_up);
+    std::thread::scope(|scope| {
+        let busy = scope.spawn(|| resp(&node.report, "EVAL repeat--[[]]until(false) 0"));
+        while !busy.is_finished() {
+            assert!(is_up());
+        }
+        assert!(busy.join().unwrap().contains("time limit") && is_up());
+    });
 }

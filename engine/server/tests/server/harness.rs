@@ -33,8 +33,12 @@ pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-fn command(dir: &Path, arguments: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_synod-kv"));
+/// The variable with the path of a released `synod-kv`, which the tests then run instead.
+pub const RECORDED_RELEASE: &str = "SYNOD_KV_RELEASE";
+
+pub fn command(dir: &Path, arguments: &str) -> Command {
+    let program = std::env::var_os(RECORDED_RELEASE);
+    let mut command = Command::new(program.unwrap_or(env!("CARGO_BIN_EXE_synod-kv").into()));
     command
         .current_dir(dir)
         .args(arguments.split(' '))

@@ -3,7 +3,7 @@
 use mlua::{Lua, Table, Value};
 use serde_json::Value as Json;
 
-use super::Limits;
+use super::{Conversion, Limits};
 
 /// The longest text, and the most levels that `serde_json` decodes.
 const MAX_BYTES: usize = 2 << 20;
@@ -12,32 +12,33 @@ const TOO_LONG: &str = "a JSON text exceeds the limit of 2 MiB";
 
 type Outcome = mlua::Result<Result<Value, String>>;
 
-pub(super) fn decode(lua: &Lua, text: &[u8]) -> Outcome {
+pub(super) fn decode(lua: &Lua, text: &[u8], limits: &Limits) -> Outcome {
     match (text.len() <= MAX_BYTES).then(|| serde_json::from_slice(text)) {
-        Some(Ok(json)) => to_lua(lua, json).map(Ok),
+        Some(Ok(json)) => to_lua(&mut Conversion::new(lua, limits), json).map(Ok),
         Some(Err(error)) => Ok(Err(format!("invalid JSON: {error}"))),
         None => Ok(Err(TOO_LONG.to_owned())),
     }
 }
 
-fn to_lua(lua: &Lua, json: Json) -> mlua::Result<Value> {
+fn to_lua(to: &mut Conversion<'_>, json: Json) -> mlua::Result<Value> {
+    let lua = to.lua;
     Ok(match json {
         Json::Null => Value::NULL,
         Json::Bool(flag) => Value::Boolean(flag),
         Json::Number(number) => Value::Number(number.as_f64().unwrap_or_default()),
-        Json::String(text) => Value::String(lua.create_string(text)?),
+        Json::String(text) => to.string(text)?,
         Json::Array(items) => {
             let table = lua.create_table_with_capacity(items.len(), 0)?;
             (1..)
                 .zip(items)
-                .try_for_each(|(index, it)| table.raw_seti(index, to_lua(lua, it)?))?;
+                .try_for_each(|(index, it)| table.raw_seti(index, to_lua(to, it)?))?;
             Value::Table(table)
         }
         Json::Object(fields) => {
             let table = lua.create_table()?;
             fields
                 .into_iter()
-                .try_for_each(|(name, it)| table.raw_set(name, to_lua(lua, it)?))?;
+                .try_for_each(|(name, it)| table.raw_set(to.string(name)?, to_lua(to, it)?))?;
             Value::Table(table)
         }
     })

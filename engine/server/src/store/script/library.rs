@@ -11,8 +11,8 @@ use super::{Abort, INTERPRETER, Limits, json};
 use crate::store::script_cache::sha1_hex;
 
 pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
-    let (table, [for_sha1, for_patterns, for_json, for_work]) =
-        (lua.create_table()?, [(); 4].map(|()| limits.clone()));
+    let (table, [for_sha1, for_patterns, for_json, for_decoding, for_work]) =
+        (lua.create_table()?, [(); 5].map(|()| limits.clone()));
     let sha1 =
         move |_: &Lua, text: LuaString| for_sha1.check_time().map(|()| sha1_hex(&text.as_bytes()));
     table.set("sha1", lua.create_function(sha1)?)?;
@@ -33,7 +33,7 @@ pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
             &text.as_bytes(),
             &pattern.as_bytes(),
             search,
-            for_patterns.deadline.get(),
+            &mut for_patterns.deadline.borrow_mut(),
         );
         outcome.map_err(|it| for_patterns.exceed(it))
     };
@@ -46,7 +46,9 @@ pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
     )?;
     table.set(
         "decode_json",
-        lua.create_function(|lua, text: LuaString| json::decode(lua, &text.as_bytes()))?,
+        lua.create_function(move |lua, text: LuaString| {
+            json::decode(lua, &text.as_bytes(), &for_decoding)
+        })?,
     )?;
     table.set(
         "discard_interpreter",

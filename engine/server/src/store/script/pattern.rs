@@ -4,10 +4,8 @@
 //! patterns. The search is therefore first made here, with a deadline. It follows section 5.4.1 of the
 //! Lua 5.1 manual, and tries the alternatives in the same order. The script gets Lua's own result.
 
+use super::{Abort, Deadline};
 use std::ops::Range;
-use std::time::Instant;
-
-use super::Abort;
 
 /// The most nested alternatives. Each takes a frame of the thread's stack, here and in Lua.
 const MAX_DEPTH: usize = 300;
@@ -27,7 +25,7 @@ pub(super) fn rehearse(
     text: &[u8],
     pattern: &[u8],
     search: Search,
-    deadline: Instant,
+    deadline: &mut Deadline,
 ) -> Result<usize, Abort> {
     let pattern = pattern.split(|it| *it == 0).next().unwrap_or_default();
     let anchored = pattern.strip_prefix(b"^").filter(|_| search.anchors);
@@ -68,7 +66,7 @@ struct Matcher<'a> {
     text: &'a [u8],
     captures: Vec<Capture>,
     steps: usize,
-    deadline: Instant,
+    deadline: &'a mut Deadline,
 }
 
 impl Matcher<'_> {
@@ -193,7 +191,7 @@ impl Matcher<'_> {
         self.steps += steps;
         if self.steps >= STEPS_PER_CHECK {
             self.steps = 0;
-            if Instant::now() >= self.deadline {
+            if self.deadline.has_passed() {
                 return Err(Stop::Limit(Abort::Time));
             }
         }
@@ -285,7 +283,7 @@ mod tests {
             let (lua, pattern, text) = (Lua::new(), parts.concat(), String::from_utf8(text).unwrap());
             let of_lua = lua.load("return (select(2, string.gsub(...)))").call::<usize>((&*text, &*pattern, ""));
             let search = Search { start: 0, most: usize::MAX, anchors: true };
-            let own = rehearse(text.as_bytes(), pattern.as_bytes(), search, Instant::now() + Duration::from_secs(600));
+            let own = rehearse(text.as_bytes(), pattern.as_bytes(), search, &mut Deadline::after(Duration::from_secs(600)));
             prop_assert_eq!(own, of_lua.or(own));
         }
     }

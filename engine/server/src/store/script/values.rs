@@ -1,8 +1,8 @@
 //! Converts between Lua values and the words and responses of commands, as Valkey does for RESP2.
 
-use mlua::{Lua, Table, Value};
+use mlua::{Table, Value};
 
-use super::Abort;
+use super::{Abort, Conversion};
 use crate::store::limits::RESULT_BYTES;
 use crate::store::response::Response;
 
@@ -34,22 +34,23 @@ fn word(value: &Value) -> Option<Vec<u8>> {
 }
 
 pub(super) fn list<'a>(
-    lua: &Lua,
+    to: &mut Conversion<'_>,
     items: impl Iterator<Item = Response<'a>>,
 ) -> mlua::Result<Table> {
-    let table = lua.create_table_with_capacity(items.size_hint().0, 0)?;
+    let table = to.lua.create_table_with_capacity(items.size_hint().0, 0)?;
     (1..)
         .zip(items)
-        .try_for_each(|(index, item)| table.raw_seti(index, to_lua(lua, item)?))?;
+        .try_for_each(|(index, item)| table.raw_seti(index, to_lua(to, item)?))?;
     Ok(table)
 }
 
-pub(super) fn to_lua(lua: &Lua, response: Response<'_>) -> mlua::Result<Value> {
+pub(super) fn to_lua(to: &mut Conversion<'_>, response: Response<'_>) -> mlua::Result<Value> {
+    let lua = to.lua;
     let (field, text) = match response {
         Response::Nil => return Ok(Value::Boolean(false)),
         Response::Integer(number) => return Ok(Value::Number(number as f64)),
-        Response::Value(value) => return lua.create_string(value).map(Value::String),
-        Response::Array(items) => return list(lua, Response::all(items)).map(Value::Table),
+        Response::Value(value) => return to.string(value),
+        Response::Array(items) => return list(to, Response::all(items)).map(Value::Table),
         Response::Ok => ("ok", lua.create_string("OK")),
         Response::Status(text) => ("ok", lua.create_string(text)),
         Response::Error(error) => ("err", lua.create_string(error.to_reply())),

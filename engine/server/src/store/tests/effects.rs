@@ -129,3 +129,60 @@ proptest! {
         prop_assert!(leader.keyspace == plain.keyspace);
     }
 }
+
+#[test]
+fn a_script_in_use_outlasts_a_flood_of_new_ones() {
+    for (padding, count, interval) in [(0, 1300, 1), (8192, 300, 1), (8192, 600, 70)] {
+        let mut store = newest();
+        let used = run(&mut store, "SCRIPT LOAD return(1)");
+        for number in 0..count {
+            run(
+                &mut store,
+                &format!(
+                    "EVAL redis.call('incr','n')--{number}{} 0",
+                    "x".repeat(padding)
+                ),
+            );
+            if number % interval == 0 {
+                assert_eq!(
+                    run(&mut store, &format!("EVALSHA {used} 0")),
+                    "1",
+                    "{number}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_script_in_a_roomy_cache_is_logged_once() {
+    let mut store = newest();
+    let used = run(
+        &mut store,
+        &format!("SCRIPT LOAD redis.call('incr','n')--{}", "x".repeat(9000)),
+    );
+    for _ in 0..3 {
+        let effects = prepare(&mut store, &format!("EVALSHA {used} 0"), true).unwrap();
+        assert!(effects.len() < 100, "{}", effects.len());
+        apply(&mut store, &effects);
+    }
+}
+
+#[test]
+fn cjson_decodes_a_number_as_tonumber_does() {
+    let source = "for i = 1, 999 do local text = string.format('%.17g', 1.8e9 + i * 1000.123457) \
+                  if cjson.decode(text) ~= tonumber(text) then return text end end return 'same'";
+    assert_eq!(eval(&mut newest(), source), "same");
+}
+
+#[test]
+fn listing_keys_that_collide_in_lua_ends_at_the_time_limit() {
+    let mut store = newest();
+    for number in 0..60_000 {
+        // Lua hashes every fourth byte of such a string, from its end.
+        let digits = format!("{:03}-{:03}", number / 1000, number % 1000);
+        run(&mut store, &format!("SET {}{digits}- 1", "k".repeat(118)));
+    }
+    let reply = eval(&mut store, "return #redis.call('keys', '*')");
+    assert!(reply.contains("time limit"), "{reply}");
+}
