@@ -71,6 +71,7 @@ workload.repeats = '50%';workload.mix = { get = 1, cas = 1 } => no `put` for thi
 workload.boundaries = '50%';workload.mix = { get = 1, append = 1 } => no `put` or `cas` for this key
 [[step]];slow-disk = { replicas = 1, files = 'wal-*' } => no file of this engine starts with `wal-*`
 [[step]];slow-disk = { replicas = 1, files = 'data/*.log' } => names a directory
+[[step]];partition.groups = [['all'], ['r1']] => `r1` is on two sides
 [[step]];partition.groups = [['all'], ['voters']] => its sides are the same replicas
 [[step]];partition = { from = 'r1', to = 'r1' } => its sides are the same replicas
 [[step]];pause = 'triggered' => no step has a trigger

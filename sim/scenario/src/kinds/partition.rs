@@ -28,7 +28,7 @@ kinds! {
         lint: |fault, lint| {
             lint.shapes(fault.partition());
             lint.parted_clients(fault.partition());
-            lint.equal_sides(fault.partition());
+            lint.overlapping_sides(fault.partition());
         },
         start: |fault, host| host.apply(Operation::Cut(fault.get("partition"))),
         simpler: simpler,
@@ -62,7 +62,7 @@ const PARTITION_KEYS: &[Key] = keys! {
     /// Two or more explicit sides that cannot reach each other, such as
     /// `[["leader", "c1"], ["others", "c2"]]`. A replica or client that is on no side keeps all its
     /// links. A replica that several sides select belongs to the side with the narrowest such
-    /// selection, or else to the first, so `[["all"], ["r1"]]` cuts off `r1`. With
+    /// selection, or else to the first, so `[["all"], ["leader"]]` cuts off the leader. With
     /// `shape = "one-way"` and two sides, only messages from the first side to the second are lost.
     "groups": ValueKind::Groups;
 
@@ -228,8 +228,8 @@ impl FaultLint<'_> {
         }
     }
 
-    /// Warns if all sides select the same replicas.
-    fn equal_sides(&mut self, form: &PartitionForm) {
+    /// Warns if all sides select the same replicas, or if a named replica is also on another side.
+    fn overlapping_sides(&mut self, form: &PartitionForm) {
         let is_everyone = |member: &SideMember| match member {
             SideMember::Replicas(ReplicaSelection::Voters) => self.has_fixed_members,
             other => *other == SideMember::Replicas(ReplicaSelection::All),
@@ -242,7 +242,16 @@ impl FaultLint<'_> {
             Some(groups @ [_, _, ..]) => groups.iter().flatten().all(is_everyone),
             _ => false,
         };
-        if is_equal {
+        let groups = form.groups.as_deref().filter(|_| !form.is_one_way()).unwrap_or_default();
+        let (whole, others): (Vec<_>, Vec<_>) = groups.iter().partition(|side| side.iter().any(is_everyone));
+        let named = others.into_iter().flatten().find_map(|member| match member {
+            SideMember::Replicas(ReplicaSelection::Nodes(nodes)) => nodes.first(),
+            _ => None,
+        });
+        if let Some(node) = named.filter(|_| !whole.is_empty()) {
+            let title = format!("`{node}` is on two sides, and stays only on the side that names it");
+            self.warn_about("ambiguous", title, "name the replicas of the other side too");
+        } else if is_equal {
             self.warn(
                 "the partition cuts no link, because its sides are the same replicas",
                 "write different sides, such as \"leader\" and \"others\"",

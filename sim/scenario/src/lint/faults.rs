@@ -117,6 +117,12 @@ impl FaultLint<'_> {
         self.warn_at(self.place.clone(), title, help);
     }
 
+    /// As [`warn`](Self::warn), for a fault that does have an effect.
+    pub fn warn_about(&mut self, label: &str, title: String, help: &str) {
+        self.warnings
+            .push(Problem::at(self.place.clone(), title, label, help));
+    }
+
     pub fn warn_at(
         &mut self,
         place: Range<usize>,
