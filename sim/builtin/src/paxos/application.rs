@@ -13,7 +13,7 @@ use synod_engine::notification::Notification;
 use synod_engine::options::Options;
 use synod_engine::probe::Probe;
 use synod_engine::status::{Role, Status};
-use synod_engine::time::{Now, Span};
+use synod_engine::time::{Mono, Now, Span};
 
 use super::machine::SimMachine;
 use super::versions::UPGRADED_MACHINE;
@@ -84,6 +84,8 @@ pub(super) struct Application {
     policy: Policy,
     /// Whether the application raises the versions, because the run has no operator.
     upgrades: bool,
+    /// The end of the last long step that the application has reported.
+    resumed_at: Mono,
 }
 
 impl Application {
@@ -94,6 +96,7 @@ impl Application {
             rng: ChaCha8Rng::seed_from_u64(0),
             policy: options.policy.clone(),
             upgrades,
+            resumed_at: Mono(0),
         }
     }
 
@@ -125,7 +128,9 @@ impl Application {
             }
             32..40 => {
                 send_keepalive(node, out);
-                node.resume_after(Span::from_millis(u64::from(length % 16)), now);
+                // Steps do not overlap. Otherwise frequent requests would stop the node's timers.
+                let elapsed = now.mono - std::mem::replace(&mut self.resumed_at, now.mono);
+                node.resume_after(Span::from_millis(u64::from(length % 16)).min(elapsed), now);
             }
             40..48 if self.upgrades => _ = node.raise_version(now, out),
             48..72 if self.upgrades => _ = node.raise_machine_version(now, UPGRADED_MACHINE, out),
