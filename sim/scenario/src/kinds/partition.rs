@@ -161,8 +161,14 @@ impl StepConverter<'_> {
 
     fn check_groups(&mut self, groups: &[Vec<SideMember>], is_one_way: bool, place: &Range<usize>) {
         if is_one_way && groups.len() > 2 {
-            let help = "write the senders and the receivers: groups = [[\"leader\"], [\"r2\", \"c1\"]]";
-            self.report(place.clone(), "a `one-way` partition has two sides", "too many sides", help);
+            let help =
+                "write the senders and the receivers: groups = [[\"leader\"], [\"r2\", \"c1\"]]";
+            self.report(
+                place.clone(),
+                "a `one-way` partition has two sides",
+                "too many sides",
+                help,
+            );
         }
         if groups.len() < 2 || groups.iter().any(Vec::is_empty) {
             self.report(
@@ -242,15 +248,28 @@ impl FaultLint<'_> {
             Some(groups @ [_, _, ..]) => groups.iter().flatten().all(is_everyone),
             _ => false,
         };
-        let groups = form.groups.as_deref().filter(|_| !form.is_one_way()).unwrap_or_default();
-        let (whole, others): (Vec<_>, Vec<_>) = groups.iter().partition(|side| side.iter().any(is_everyone));
-        let named = others.into_iter().flatten().find_map(|member| match member {
-            SideMember::Replicas(ReplicaSelection::Nodes(nodes)) => nodes.first(),
-            _ => None,
-        });
+        let groups = form
+            .groups
+            .as_deref()
+            .filter(|_| !form.is_one_way())
+            .unwrap_or_default();
+        let (whole, others): (Vec<_>, Vec<_>) =
+            groups.iter().partition(|side| side.iter().any(is_everyone));
+        let named = others
+            .into_iter()
+            .flatten()
+            .find_map(|member| match member {
+                SideMember::Replicas(ReplicaSelection::Nodes(nodes)) => nodes.first(),
+                _ => None,
+            });
         if let Some(node) = named.filter(|_| !whole.is_empty()) {
-            let title = format!("`{node}` is on two sides, and stays only on the side that names it");
-            self.warn_about("ambiguous", title, "name the replicas of the other side too");
+            let title =
+                format!("`{node}` is on two sides, and stays only on the side that names it");
+            self.warn_about(
+                "ambiguous",
+                title,
+                "name the replicas of the other side too",
+            );
         } else if is_equal {
             self.warn(
                 "the partition cuts no link, because its sides are the same replicas",
@@ -297,7 +316,9 @@ fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {
         Partition::Groups(stored) => {
             let (sides, is_one_way) = split_direction(&stored);
             let smaller = smaller_sides(sides).into_iter();
-            smaller.map(|it| with(with_direction(it, is_one_way))).collect()
+            smaller
+                .map(|it| with(with_direction(it, is_one_way)))
+                .collect()
         }
         Partition::Cut {
             cut,
