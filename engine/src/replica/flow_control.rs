@@ -26,7 +26,7 @@ pub(super) struct FlowControl {
     /// Whether a store reports room. Otherwise nothing is limited.
     is_enabled: bool,
     pub own: OwnRoom,
-    peers: PeerRooms,
+    pub peers: PeerRooms,
     /// The room that this leader asks for, and the time until which it does.
     wanted: Option<(u64, Mono)>,
     /// The time at which that request is repeated.
@@ -120,9 +120,16 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         lacks
     }
 
-    /// Lets a refused room be tried again if the applied `value` frees space.
+    /// Handles an applied `value`. If it frees space, a refused room is tried again.
     #[inline]
-    pub(super) fn reconsider_refusal(&mut self, value: &Value) {
+    pub(super) fn on_value_applied(&mut self, now: Mono, value: &Value) {
+        // A new leader that lacks this commit would need the vote of a follower without room.
+        if self.is_oversized(value.0.len() as u64)
+            && self.flow.is_enabled
+            && self.core.leads().is_some()
+        {
+            self.reads.hasten_heartbeat(now);
+        }
         let frees_space = |command| matches!(command, Command::Apply { operation, .. } if self.executor.machine().frees_space(operation));
         if self.flow.own.has_refused() && commands(value).any(frees_space) {
             self.flow.own.on_deletion();
@@ -198,7 +205,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if node == self.core.config.node {
             return self.flow.own.report(now);
         }
-        let mut report = self.flow.peers.of(now, node, self.core.config.election_min);
+        let mut report = self.flow.peers.of(node);
         if self.peer_space.of(node).is_some() {
             report.held_bytes = 0;
         }

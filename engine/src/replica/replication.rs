@@ -300,6 +300,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if is_fresh {
             self.followers
                 .on_heartbeat_reply(now, from, round, chosen_below, &self.core);
+            let patience = self.core.config.election_min;
+            self.flow.peers.on_heartbeat_reply(now, from, patience);
             self.followers
                 .send_withheld(from, self.reads.round(), &self.core, fx);
         }
@@ -394,7 +396,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             bytes += value.0.len();
             self.core.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
-            self.reconsider_refusal(&value);
+            self.on_value_applied(now, &value);
             let is_due = self.count_for_snapshot(&value);
             self.core.chosen_log.push(slot, value, &mut self.core.probe);
             self.digests

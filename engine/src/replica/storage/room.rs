@@ -91,8 +91,10 @@ impl OwnRoom {
 #[derive(Clone, Copy, Hash, Debug, Default)]
 struct PeerRoom {
     report: Option<RoomReport>,
-    /// The time of the oldest request that the peer has not answered, although it answers heartbeats.
+    /// The time of the oldest request that the peer has not answered.
     asked_at: Option<Mono>,
+    /// Whether the peer answers heartbeats but ignores requests, as an older build does.
+    is_old_build: bool,
 }
 
 /// A leader's knowledge of the room of its followers.
@@ -100,12 +102,20 @@ struct PeerRoom {
 pub(crate) struct PeerRooms(BTreeMap<NodeId, PeerRoom>);
 
 impl PeerRooms {
-    /// Returns the room of `peer`. One that ignores requests for `patience` has an older build.
-    pub fn of(&self, now: Mono, peer: NodeId, patience: Span) -> RoomReport {
-        let known = self.0.get(&peer).copied().unwrap_or_default();
-        match known.asked_at {
-            Some(asked_at) if now - asked_at > patience => RoomReport::UNLIMITED,
-            _ => known.report.unwrap_or(RoomReport::UNKNOWN),
+    pub fn of(&self, peer: NodeId) -> RoomReport {
+        match self.0.get(&peer) {
+            Some(known) if known.is_old_build => RoomReport::UNLIMITED,
+            known => known
+                .and_then(|it| it.report)
+                .unwrap_or(RoomReport::UNKNOWN),
+        }
+    }
+
+    /// Handles a heartbeat reply. A peer that has ignored requests for `patience` has an older build.
+    #[inline]
+    pub fn on_heartbeat_reply(&mut self, now: Mono, peer: NodeId, patience: Span) {
+        if let Some(known) = self.0.get_mut(&peer) {
+            known.is_old_build |= known.asked_at.is_some_and(|at| now - at > patience);
         }
     }
 
@@ -117,12 +127,34 @@ impl PeerRooms {
     }
 
     pub fn on_report(&mut self, peer: NodeId, report: RoomReport) {
-        let (report, asked_at) = (Some(report), None);
-        self.0.insert(peer, PeerRoom { report, asked_at });
+        let report = Some(report);
+        self.0.insert(
+            peer,
+            PeerRoom {
+                report,
+                ..PeerRoom::default()
+            },
+        );
     }
 
     /// Forgets the reports, which no request keeps current any more. The older builds stay known.
     pub fn forget_reports(&mut self) {
-        self.0.retain(|_, peer| peer.report.is_none());
+        self.0.retain(|_, peer| peer.is_old_build);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_peer_that_answers_heartbeats_counts_as_an_older_build() {
+        let (mut rooms, dead, old) = (PeerRooms::default(), NodeId(1), NodeId(2));
+        for peer in [dead, old] {
+            rooms.on_request(Mono(0), peer, true);
+            rooms.on_heartbeat_reply(Mono(5), peer, Span(10));
+        }
+        rooms.on_heartbeat_reply(Mono(11), old, Span(10));
+        assert_eq!([dead, old].map(|it| rooms.of(it).held_bytes), [0, u64::MAX]);
     }
 }
