@@ -44,6 +44,8 @@ mod disk;
 mod error;
 mod founding;
 mod host;
+#[doc(hidden)]
+pub mod internal;
 mod log_storage;
 mod names;
 pub mod net;

@@ -18,3 +18,4 @@ pub(crate) use event_loop::{Command, EventLoop, Inboxes, NotificationHook};
 pub(crate) use inbound::{Inbound, LocalTransport};
 pub(crate) use operator::StateStream;
 pub(crate) use watchdog::WatchdogTimes;
+pub use watchdog::report_progress;

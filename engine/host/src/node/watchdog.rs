@@ -14,6 +14,17 @@ use crate::clock;
 use crate::error::HostError;
 use crate::names::{Address, NodeName};
 
+thread_local! {
+    /// The calls of [`report_progress`] on this thread.
+    static REPORTS: Arc<AtomicU64> = Arc::default();
+}
+
+/// Restarts the [`machine_timeout`](crate::HostBuilder::machine_timeout) of the node on this thread.
+/// The caller must bound its own running time.
+pub fn report_progress() {
+    REPORTS.with(|count| count.fetch_add(1, Relaxed));
+}
+
 /// The settings of a watchdog.
 #[derive(Clone, Copy)]
 pub(crate) struct WatchdogTimes {
@@ -31,6 +42,8 @@ struct Shared {
     /// The start of the event loop's turn, or 0 while it waits for input.
     busy_since: AtomicU64,
     delivery: Mutex<Option<Delivery>>,
+    /// The [`REPORTS`] of the event loop's thread.
+    reports: Arc<AtomicU64>,
 }
 
 /// The event loop's end of the watchdog. The thread ends within one interval after this is dropped.
@@ -45,7 +58,10 @@ impl Watchdog {
         peers: Peers,
         commands: CommandCounter,
     ) -> Result<Self, HostError> {
-        let shared = Arc::default();
+        let shared = Arc::new(Shared {
+            reports: REPORTS.with(Arc::clone),
+            ..Shared::default()
+        });
         let watch = watch(Arc::downgrade(&shared), times, peers, commands);
         let span = tracing::info_span!("watchdog");
         let work = move || {
@@ -108,7 +124,8 @@ async fn watch(
         if since == 0 || now - Mono(since) < times.interval {
             continue;
         }
-        if std::mem::replace(&mut progress, (since, commands.get())) != progress {
+        let steps = commands.get().wrapping_add(shared.reports.load(Relaxed));
+        if std::mem::replace(&mut progress, (since, steps)) != progress {
             (progress_at, has_given_up) = (now, false);
         }
         if now - progress_at < times.limit {

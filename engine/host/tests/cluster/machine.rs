@@ -15,7 +15,8 @@ use synod_port::files::Bytes;
 use crate::harness::LocalCluster;
 
 /// Like [`Counter`](crate::harness::Counter). Its result continues with the *weight*, to which each write
-/// adds the number of raises before it. A write sleeps for 100 ms per byte.
+/// adds the number of raises before it. A write sleeps for 100 ms per byte, and reports progress
+/// after each byte other than 0.
 #[derive(Clone)]
 pub struct Build {
     /// The count, the weight and the number of raises.
@@ -60,7 +61,12 @@ impl StateMachine for Build {
             None,
             "a failed machine gets another operation"
         );
-        std::thread::sleep(Duration::from_millis(100 * operation.len() as u64));
+        for byte in operation {
+            std::thread::sleep(Duration::from_millis(100));
+            if *byte != 0 {
+                synod_host::internal::report_progress();
+            }
+        }
         for _ in (0..3000).take_while(|_| self.has("hang")) {
             std::thread::sleep(Duration::from_millis(20));
         }

@@ -37,11 +37,13 @@ fn a_leader_survives_slow_operations_but_not_an_endless_one() {
     for call in [client.write([0; 20]), client.write([0; 20])] {
         call.wait().unwrap();
     }
-    assert_eq!(add(&client), 3);
+    // This one exceeds it alone, but reports its progress.
+    client.write([1; 40]).wait().unwrap();
+    assert_eq!(add(&client), 4);
     assert_eq!(local.status(local.leader()).ballot, ballot);
 
     let build = build.with("hang");
-    assert_eq!(add(&client), 4);
+    assert_eq!(add(&client), 5);
     let mut others = local.hosts.keys().filter(|it| **it != leader);
     assert!(others.any(|it| local.status(*it).is_leader()));
     build.with("");

@@ -48,6 +48,8 @@ pub(super) enum Abort {
     Time,
     #[error("the script exceeded the time limit of 1 s for reading one list of strings")]
     Conversion,
+    #[error("the script made a library call that could exceed the time limit of 2.5 s")]
+    Work,
     #[error("the script exceeded the limit of 64 MiB of memory, or its stack")]
     Memory,
     #[error("the script's result exceeds 8 MiB, 65,536 values or 16 levels")]

@@ -38,7 +38,7 @@ pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
         outcome.map_err(|it| for_patterns.exceed(it))
     };
     table.set("try_pattern", lua.create_function(try_pattern)?)?;
-    let give_up = move |_: &Lua, ()| Err::<(), _>(for_work.exceed(Abort::Time));
+    let give_up = move |_: &Lua, ()| Err::<(), _>(for_work.exceed(Abort::Work));
     table.set("give_up", lua.create_function(give_up)?)?;
     table.set(
         "encode_json",

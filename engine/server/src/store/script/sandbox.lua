@@ -139,6 +139,10 @@ local strings = export(copy(string), {
     end
     return gsub(text, pattern, replacement, most)
   end,
+  -- These take long on a large string. Their wrappers add instructions, and so checks of the time.
+  lower = string.lower,
+  upper = string.upper,
+  reverse = string.reverse,
   rep = function(text, count)
     return text == "" and "" or string.rep(text, count)
   end,
