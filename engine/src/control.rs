@@ -126,6 +126,9 @@ pub enum Control {
         /// The smallest request that the sender's disk cannot meet now, or `u64::MAX`.
         refused_bytes: u64,
     },
+    /// The highest machine version of the build with which the sender first started. It precedes
+    /// each [`Hello`] unless it is the first version. Release 0.1.3 drops this message.
+    FirstMachineVersion(MachineVersion),
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

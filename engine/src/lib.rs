@@ -131,6 +131,8 @@ pub mod event;
 pub mod fact;
 mod hash;
 pub mod ids;
+#[doc(hidden)]
+pub mod internal;
 pub mod io;
 pub mod key_value;
 pub mod leadership;

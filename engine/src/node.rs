@@ -72,7 +72,7 @@ enum Body {
 #[derive(Clone, Debug)]
 pub struct Node<M: StreamingStateMachine, P: Probe> {
     config: Config,
-    options: Options,
+    pub(crate) options: Options,
     /// The state machine and the probe, until recovery has finished and the replica takes them.
     before_recovery: Option<(M, P)>,
     replica: Option<Replica<M, P, M::Checkpoint>>,

@@ -3,7 +3,7 @@
 
 use crate::drift::DriftBound;
 use crate::leadership::Policy;
-use crate::membership::ClusterVersion;
+use crate::membership::{ClusterVersion, MachineVersion};
 use crate::time::Span;
 
 /// The longest lease. A node withholds its promises for one lease after each boot.
@@ -75,6 +75,8 @@ pub struct Options {
     /// heartbeats, and one longer than `election_min` delays a failover. Nodes may differ in both
     /// settings.
     pub lease: Option<Span>,
+    /// See [`Control::FirstMachineVersion`](crate::control::Control::FirstMachineVersion).
+    pub(crate) first_machine_version: MachineVersion,
 }
 
 impl Default for Options {
@@ -91,6 +93,7 @@ impl Default for Options {
             tags_founder_disk: true,
             max_drift: None,
             lease: None,
+            first_machine_version: MachineVersion::FIRST,
         }
     }
 }

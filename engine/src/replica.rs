@@ -297,6 +297,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         match control {
             Control::Hello(hello) => self.on_hello(now, from, hello, fx),
             Control::MaxMachineVersion(version) => self.greetings.record_machine(from, version),
+            Control::FirstMachineVersion(version) => self.greetings.record_first(from, version),
             Control::Keepalive(ballot) => self.on_keepalive(now, from, ballot),
             Control::ReadIndex(request) => self.on_read_index_request(now, from, request, fx),
             Control::ReadIndexReply {

@@ -93,6 +93,7 @@ pub struct PeerStatus {
     pub max_version: Option<ClusterVersion>,
     /// The highest machine version that the peer has advertised in its current boot.
     pub max_machine_version: MachineVersion,
+    pub(crate) first_machine_version: MachineVersion,
 }
 
 /// A peer's health, as the leader sees it.

@@ -2,8 +2,8 @@
 //!
 //! The log cannot show that a cluster is new. A founder that repairs its log has applied nothing in an
 //! old cluster, and one that restarts before the raise has applied slots in a new one. A founder
-//! therefore records the newest version of its build before its first boot, and never raises the
-//! cluster beyond that by itself.
+//! therefore records the newest version of its build before its first boot, and tells its peers.
+//! A leader raises the cluster by itself only to the lowest of these versions.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::ops::RangeInclusive;

@@ -417,7 +417,7 @@ impl HostBuilder {
 
     async fn run<M, P>(
         self,
-        node: Node<M, P>,
+        mut node: Node<M, P>,
         started: &std_mpsc::Sender<HostHandle>,
     ) -> Result<Exit, HostError>
     where
@@ -458,6 +458,7 @@ impl HostBuilder {
         });
         let versions = node.machine().machine_versions();
         let own_version = founding::own_version(&self.dir, &manifest, versions)?;
+        synod_engine::internal::set_first_machine_version(&mut node, own_version);
         let files = Files::new(self.dir).with_flush(manifest.flush.unwrap_or_default());
         let threads = DiskThreads::start(files, &done)?;
         let mut event_loop = EventLoop::new(

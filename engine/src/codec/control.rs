@@ -40,6 +40,7 @@ const MAX_MACHINE_VERSION: u8 = 33;
 const KEEPALIVE: u8 = 34;
 const ROOM_REQUEST: u8 = 35;
 const ROOM: u8 = 36;
+const FIRST_MACHINE_VERSION: u8 = 37;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -67,6 +68,7 @@ pub const fn kind(control: &Control) -> u8 {
         Control::Keepalive(_) => KEEPALIVE,
         Control::RoomRequest(_) => ROOM_REQUEST,
         Control::Room { .. } => ROOM,
+        Control::FirstMachineVersion(_) => FIRST_MACHINE_VERSION,
     }
 }
 
@@ -99,7 +101,9 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Control), Malformed> {
 fn put(out: &mut Vec<u8>, control: &Control) {
     match control {
         Control::Hello(hello) => put_hello(out, hello),
-        Control::MaxMachineVersion(version) => out.extend_from_slice(&version.0.to_le_bytes()),
+        Control::MaxMachineVersion(version) | Control::FirstMachineVersion(version) => {
+            out.extend_from_slice(&version.0.to_le_bytes());
+        }
         Control::Keepalive(ballot) => put_ballot(out, *ballot),
         Control::RoomRequest(bytes) => put_u64(out, *bytes),
         Control::Room {
@@ -178,6 +182,7 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
     let control = match frame.kind {
         HELLO => Control::Hello(get_hello(&mut from)?),
         MAX_MACHINE_VERSION => Control::MaxMachineVersion(MachineVersion(from.u16()?)),
+        FIRST_MACHINE_VERSION => Control::FirstMachineVersion(MachineVersion(from.u16()?)),
         KEEPALIVE => Control::Keepalive(from.ballot()?),
         ROOM_REQUEST => Control::RoomRequest(from.u64()?),
         ROOM => Control::Room {
@@ -410,6 +415,7 @@ mod tests {
             },
             Control::AcceptBacklog { below },
             Control::MaxMachineVersion(MachineVersion(300)),
+            Control::FirstMachineVersion(MachineVersion(299)),
             Control::Keepalive(ballot),
             Control::RoomRequest(1 << 33),
             Control::Room {

@@ -204,6 +204,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if newest > MachineVersion::FIRST {
             core.send_control(Destination::One(peer), Control::MaxMachineVersion(newest));
         }
+        let first = core.options.first_machine_version;
+        if first > MachineVersion::FIRST {
+            core.send_control(Destination::One(peer), Control::FirstMachineVersion(first));
+        }
         core.send_control(Destination::One(peer), Control::Hello(hello));
     }
 

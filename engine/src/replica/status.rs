@@ -67,6 +67,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             payload: profile.map_or(0, |it| it.payload),
             max_version: self.greetings.of(node).map(|it| *it.hello.versions.end()),
             max_machine_version: self.greetings.max_machine_version(node),
+            first_machine_version: self.greetings.first_machine_version(node),
         }
     }
 

@@ -3,6 +3,7 @@
 use std::io;
 
 use synod_engine::ids::Slot;
+use synod_engine::internal::first_machine_version;
 use synod_engine::io::Input;
 use synod_engine::leadership::{Policy, TransferError};
 use synod_engine::membership::{
@@ -134,8 +135,14 @@ impl Operator {
         let version = peers()
             .filter_map(|it| it.max_version)
             .fold(self.own_version, Ord::min);
+        // A founder that first starts after an upgrade cannot tell by itself that the cluster is old.
+        let oldest = *node.machine().machine_versions().start();
         let supported = peers()
-            .map(|it| it.max_machine_version)
+            .map(|it| {
+                first_machine_version(it)
+                    .max(oldest)
+                    .min(it.max_machine_version)
+            })
             .fold(self.own_machine_version, Ord::min);
         let _ = match supported > status.membership.machine_version {
             true => node.raise_machine_version(now, supported, out),

@@ -107,25 +107,29 @@ fn a_new_cluster_starts_at_the_newest_version_and_a_restored_one_keeps_it() {
 
 #[test]
 fn a_founder_that_has_applied_nothing_does_not_raise_an_old_cluster() {
-    let mut local = LocalCluster::formatted(3);
-    // r3 has run with the old build, but has never reached the others.
-    local.install(name("r3"), Build::of(1..=1)).unwrap();
-    local.hosts.clear();
-    for node in ["r1", "r2"] {
-        local.install(name(node), Build::of(1..=1)).unwrap();
+    for first_build in [1, 2] {
+        let mut local = LocalCluster::formatted(3);
+        // r3 has run, but has never reached the others.
+        local
+            .install(name("r3"), Build::of(1..=first_build))
+            .unwrap();
+        local.hosts.clear();
+        for node in ["r1", "r2"] {
+            local.install(name(node), Build::of(1..=1)).unwrap();
+        }
+        add(&local.client());
+        local.install_everywhere(|| Build::of(1..=2));
+        eventually("r3 leads", || {
+            local.admin().transfer_leadership(Some(name("r3"))).is_ok()
+        });
+        eventually("the cluster version is raised", || {
+            local.status(name("r3")).version == 3
+        });
+        // A raise of the machine version would have been requested together with that one.
+        local.admin().raise_version().unwrap();
+        add(&local.client());
+        assert_eq!(local.status(name("r3")).machine_version, 1);
     }
-    add(&local.client());
-    local.install_everywhere(|| Build::of(1..=2));
-    eventually("r3 leads", || {
-        local.admin().transfer_leadership(Some(name("r3"))).is_ok()
-    });
-    eventually("the cluster version is raised", || {
-        local.status(name("r3")).version == 3
-    });
-    // A raise of the machine version would have been requested together with that one.
-    local.admin().raise_version().unwrap();
-    add(&local.client());
-    assert_eq!(local.status(name("r3")).machine_version, 1);
 }
 
 #[test]

@@ -19,6 +19,8 @@ pub(crate) struct Greetings {
     latest: BTreeMap<NodeId, ReceivedHello>,
     /// The highest machine version of each peer that has advertised one in its current boot.
     machine_versions: BTreeMap<NodeId, MachineVersion>,
+    /// See [`Control::FirstMachineVersion`].
+    first_versions: BTreeMap<NodeId, MachineVersion>,
     /// When to greet the peers that have not answered.
     due: Option<Mono>,
     /// The number of times that the timer has expired in this era.
@@ -37,6 +39,7 @@ impl Hash for Greetings {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.latest.hash(hasher);
         self.machine_versions.iter().for_each(|it| it.hash(hasher));
+        self.first_versions.iter().for_each(|it| it.hash(hasher));
     }
 }
 
@@ -53,6 +56,18 @@ impl Greetings {
     pub fn forget(&mut self, peer: NodeId) {
         self.latest.remove(&peer);
         self.machine_versions.remove(&peer);
+        self.first_versions.remove(&peer);
+    }
+
+    pub fn record_first(&mut self, peer: NodeId, first: MachineVersion) {
+        self.first_versions.insert(peer, first);
+    }
+
+    pub fn first_machine_version(&self, peer: NodeId) -> MachineVersion {
+        *self
+            .first_versions
+            .get(&peer)
+            .unwrap_or(&MachineVersion::FIRST)
     }
 
     pub fn record_machine(&mut self, peer: NodeId, newest: MachineVersion) {

@@ -73,7 +73,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 36] = [
+const NAMES: [&str; 37] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -110,6 +110,7 @@ const NAMES: [&str; 36] = [
     "keepalive",
     "room-request",
     "room",
+    "first-machine-version",
 ];
 
 /// The size of an encoded ballot in bytes.
