@@ -66,11 +66,11 @@ impl Add for Span {
 
 impl fmt::Display for Span {
     /// Writes the shortest exact form with one unit: `150ms`, `1500us`, `7ns`, `2s`. The
-    /// alternate form `{:#}` is for a measured time: it keeps only the first three or more digits.
+    /// alternate form `{:#}` is for a measured time: it keeps only the first two or more digits.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let unit = match self.0 {
-            100_000_000.. if f.alternate() => 1_000_000,
-            100_000.. if f.alternate() => 1_000,
+            10_000_000.. if f.alternate() => 1_000_000,
+            10_000.. if f.alternate() => 1_000,
             _ => 1,
         };
         match self.0 / unit * unit {

@@ -49,7 +49,7 @@ pub struct ShrinkArgs {
     out: Option<PathBuf>,
     /// The maximum number of events in all trial runs together, in millions [default: 60, or 1 for a
     /// slow engine such as one under --exec,
-    /// or 0.3 with --server]
+    /// or 300,000 events with --server]
     #[arg(
         long,
         env = "SYNOD_BUDGET",

@@ -117,7 +117,7 @@ pub struct SweepArgs {
     keep_runs: usize,
     /// After the sweep, shrink each of the first five failures within this many million simulated
     /// events; 0 disables shrinking [default: 20, or 1 for a slow engine such as one under --exec,
-    /// or 0.3 with --server]
+    /// or 300,000 events with --server]
     #[arg(
         long,
         env = "SYNOD_SHRINK",
@@ -302,13 +302,18 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
 fn resume(path: &Path) -> Result<PreparedSweep, CommandError> {
     let info = result_folder::read_info(path)?;
     if info.build != build::identity() {
+        let own_engine = terminal::program_of_sweep(path).map(|program| {
+            let folder = shell_quote(&path.to_string_lossy());
+            format!("run `{program} sweep --resume {folder}`, or ")
+        });
         return Err(CommandError::usage(format!(
             "cannot resume {}: it was started by build {} (commit {}), and this is build {}; \
-             digests are not comparable across builds, so start a new sweep",
+             digests are not comparable across builds, so {}start a new sweep",
             path.display(),
             info.build,
             info.commit,
             build::identity(),
+            own_engine.unwrap_or_default(),
         )));
     }
     let scenarios = SelectedScenarios::load(&info.settings)

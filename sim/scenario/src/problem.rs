@@ -83,6 +83,10 @@ fn translate(message: &str) -> Diagnostic {
         return Diagnostic::new(title, "incomplete table", format!("add {field}"));
     }
     let (found, expected) = first.split_once(", expected ").unwrap_or((first, ""));
+    // serde reads a list in the place of a table as the table's values.
+    if found.starts_with("invalid length ") && expected.starts_with("struct ") {
+        return Diagnostic::new("a list is not valid here", "wrong type", "write a table");
+    }
     let found = ["invalid type: ", "invalid value: ", "invalid length "]
         .iter()
         .find_map(|prefix| found.strip_prefix(prefix));

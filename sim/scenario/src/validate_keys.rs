@@ -334,6 +334,8 @@ impl KeyValidator<'_> {
                 }
             } else {
                 let names = known.iter().map(|setting| setting.name);
+                let is_server = names.clone().any(is_server_option);
+                let names = names.filter(|it| !is_server || is_server_option(it));
                 let hint = suggest(name, names.clone());
                 let mut seen = std::collections::BTreeSet::new();
                 let names: Vec<&str> = ["name"]

@@ -223,3 +223,26 @@ fn the_default_suite_leaves_out_what_a_setting_makes_invalid() {
     assert!(output(&format!("{sweep}3"), "", 0).contains("which `--set` makes invalid"));
     output(&format!("{sweep}many"), "", 2);
 }
+
+#[test]
+fn the_drawn_ends_of_a_one_way_partition_differ() {
+    for ends in ["from = 'any', to = 'any'", "from = 'any', to = 'r1'"] {
+        let body = format!("cluster.replicas = 2|hold = '1ms';partition = {{ {ends} }}");
+        for seed in 0..8 {
+            let log = output(&format!("replay x.toml --seed {seed} -v"), &body, 0);
+            assert!(log.contains("partition r"), "{log}");
+        }
+    }
+}
+
+#[test]
+fn triggered_is_empty_until_the_latest_trigger_fires() {
+    let body = "|hold = '50ms';pause = { replicas = 'triggered', when = { sends = 'heartbeat' } }\
+                |after = '1s';pause = { replicas = 'triggered', when = { sends = 'snapshot-part' } }\
+                |clock-jump = { replicas = 'triggered', by = '1ms' }";
+    let log = log_of(&format!("cluster.replicas = 3{R2_LEADS}{body}"));
+    assert!(
+        log.contains("pause r2") && !log.contains("clock-jump r2"),
+        "{log}"
+    );
+}

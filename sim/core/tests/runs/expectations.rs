@@ -109,6 +109,11 @@ fn condition_with_for_fails_on_any_lapse() {
         ),
         (apart, "leader = 'any'", "no longer acts as leader"),
         (
+            "pause = 'leader' & hold = '5ms'",
+            "leader = 'any'",
+            "is paused",
+        ),
+        (
             "transfer = 'follower'",
             "no-leader = 'follower'",
             "acted as leader",
@@ -129,6 +134,8 @@ fn condition_with_for_fails_on_any_lapse() {
     }
     let expect = format!("expect = {{ {value}, for = '3s' }}");
     assert_eq!(failure_of(&format!("{put}\n{expect}")), None);
+    let brief = format!("{put}\nexpect = {{ {value}, for = '1us' }}");
+    assert_eq!(failure_of(&brief), None);
     let lost = "kill = { replicas = 'leader', when = { sends = 'heartbeat', nth = 20 } }\n\
                 kill = 'follower'";
     let failure = failure_of(&format!("{put}\n{lost}\n{expect}")).unwrap();

@@ -275,6 +275,16 @@ impl FaultLint<'_> {
                 "the partition cuts no link, because its sides are the same replicas",
                 "write different sides, such as \"leader\" and \"others\"",
             );
+        } else if form.is_one_way()
+            && has_end(form, is_single_role)
+            && has_end(form, |it| *it == ReplicaSelection::Any)
+        {
+            self.warn_about(
+                "ambiguous",
+                "`any` can be the replica at the other end, and the partition then cuts no link"
+                    .to_owned(),
+                "write a role at both ends, such as \"leader\" and \"follower\"",
+            );
         }
     }
 
@@ -303,6 +313,19 @@ impl FaultLint<'_> {
             );
         }
     }
+}
+
+fn is_single_role(select: &ReplicaSelection) -> bool {
+    matches!(
+        select,
+        ReplicaSelection::Leader | ReplicaSelection::Follower
+    ) || *select == crate::internal::TRIGGERED_SELECTION
+}
+
+/// Returns whether one side of `form` consists of a selector that passes `test`.
+fn has_end(form: &PartitionForm, test: impl Fn(&ReplicaSelection) -> bool) -> bool {
+    let mut ends = form.groups.iter().flatten();
+    ends.any(|end| matches!(&end[..], [SideMember::Replicas(only)] if test(only)))
 }
 
 fn shapes(form: &PartitionForm) -> &[PartitionShape] {

@@ -23,6 +23,7 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
         most: progress / PROGRESS_WRITES / delays,
         needs: format!("{PROGRESS_WRITES} writes in {}", show::<Time>(progress)),
         key: "heal.progress-within",
+        label: "even a correct engine fails",
     };
     let round_trip = Limit {
         most: election / 2,
@@ -31,7 +32,24 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
             show::<Time>(election)
         ),
         key: "cluster.election-timeout",
+        label: "even a correct engine may never elect a leader",
     };
+    if let Some(timeout) = file
+        .cluster
+        .election_timeout
+        .as_ref()
+        .filter(|_| election > progress)
+    {
+        warnings.push(Problem::at(
+            timeout.span(),
+            format!(
+                "the limit of {} for progress leaves no time for an election",
+                show::<Time>(progress)
+            ),
+            "even a correct engine can fail",
+            "check the unit (`m` is minutes, `ms` milliseconds), or raise `heal.progress-within`",
+        ));
+    }
     // A write is a round trip to the leader, and one from there to a quorum.
     let network = &file.network.latency;
     warnings.extend(
@@ -48,15 +66,16 @@ struct Limit {
     most: i64,
     needs: String,
     key: &'static str,
+    label: &'static str,
 }
 
 impl Limit {
     fn check(&self, latency: &Maybe<DistributionForm>) -> Option<Problem> {
         let latency = latency.as_ref()?;
         let mean = match latency.get_ref() {
-            DistributionForm::Constant(time) => time.min(),
-            DistributionForm::Uniform(low, high) => low.min().midpoint(high.min()),
-            DistributionForm::Exponential { mean, max } => mean.min().min(max.min()),
+            DistributionForm::Constant(time) => time.max(),
+            DistributionForm::Uniform(low, high) => low.max().midpoint(high.max()),
+            DistributionForm::Exponential { mean, max } => mean.max().min(max.max()),
         };
         (mean > self.most).then(|| {
             Problem::at(
@@ -66,7 +85,7 @@ impl Limit {
                     show::<Time>(mean),
                     self.needs
                 ),
-                "even a correct engine fails",
+                self.label,
                 format!(
                     "check the unit (`m` is minutes, `ms` milliseconds), or raise `{}`",
                     self.key

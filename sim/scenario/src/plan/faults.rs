@@ -215,9 +215,27 @@ impl Targets<'_> {
             }
             side
         };
-        let sides = Vec::from_iter(form.groups.iter().flatten().map(side));
+        let mut sides = Vec::from_iter(form.groups.iter().flatten().map(side));
+        if form.is_one_way() {
+            self.separate_ends(form, &mut sides, die);
+        }
         // A cluster of one or two has an empty minority.
         (!sides.contains(&Side::default())).then(|| with_direction(sides, form.is_one_way()))
+    }
+
+    /// Draws one end of a one-way partition again, if both `ends` are the same replica by chance.
+    fn separate_ends(&self, form: &PartitionForm, ends: &mut [Side], die: &mut PlanStream<'_>) {
+        let is_named =
+            |it: &SideMember| matches!(it, SideMember::Replicas(ReplicaSelection::Nodes(_)));
+        let mut groups = form.groups.as_deref().unwrap_or_default().iter();
+        if let Some(drawn) = groups.rposition(|end| !end.iter().all(is_named))
+            && ends.iter().all(|end| *end == ends[0])
+            && let [ReplicaTarget::Nodes(both)] = &mut ends[drawn].replicas[..]
+            && self.all.len() > 1
+        {
+            let rest = Vec::from_iter(self.all.iter().copied().filter(|it| !both.contains(it)));
+            *both = die.sample(&rest, 1);
+        }
     }
 
     /// Resolves a selector without randomness. A selector that would need a draw, such as `any`,

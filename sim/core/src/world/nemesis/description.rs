@@ -55,6 +55,9 @@ impl Display for FaultDescription<'_> {
         };
         let mut text = match &it.ends {
             Some((from, to)) => format!(" from{} to{}", end(from), end(to)),
+            None if it.cuts.is_empty() && matches!(it.fault, Fault::Partition(..)) => {
+                " of no link".to_owned()
+            }
             None if it.cuts.is_empty() => list(&Port::of_replicas(&it.nodes)),
             None => sides(&it.cuts, *replicas),
         };

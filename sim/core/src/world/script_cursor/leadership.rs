@@ -6,6 +6,7 @@
 use synod_adapter::ids::Node;
 
 use crate::world::cluster::DynCluster;
+use crate::world::machine::State;
 
 /// Returns what the process of `node` says about its role, if anything.
 fn reported_role(cluster: &DynCluster<'_>, node: Node) -> Option<bool> {
@@ -28,7 +29,7 @@ pub(super) fn acting_leader(cluster: &DynCluster<'_>) -> Option<Node> {
     let leader = cluster.current_leader()?;
     let acts = match cluster.membership.sole_voter() {
         Some(_) => cluster.machines[leader].is_serving(),
-        None => cluster.is_active_leader(leader),
+        None => cluster.is_active_leader(leader) && cluster.machines[leader].state != State::Paused,
     };
     (acts && claims_leadership(cluster, leader)).then_some(leader)
 }

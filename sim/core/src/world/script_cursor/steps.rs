@@ -96,7 +96,13 @@ impl ScriptCursor {
                 number,
                 fault,
                 hold,
-            } => return faults.start_fault(*number, fault, *hold),
+            } => {
+                // A later step must not mistake an earlier trigger for this one.
+                if fault.trigger().is_some() {
+                    faults.cluster.trackers.triggered = None;
+                }
+                return faults.start_fault(*number, fault, *hold);
+            }
             Verb::Heal(scope) => self.perform_recovery(faults, |faults| faults.heal(*scope)),
             Verb::Restart(target) => self.perform_recovery(faults, |faults| {
                 for node in faults.cluster.targets().resolve(target) {
@@ -208,9 +214,9 @@ impl ScriptCursor {
                 };
                 // The value must still be there at the end, which only the last read can show.
                 let holds = match holds {
-                    Some(true) if expired && throughout.is_some() => match step.read_at {
+                    Some(true) | None if expired && throughout.is_some() => match step.read_at {
                         None => return StepStatus::Pending,
-                        Some(_) => (!step.has_lost_read).then_some(true),
+                        Some(_) => holds.filter(|_| !step.has_lost_read),
                     },
                     holds => holds,
                 };
