@@ -75,7 +75,6 @@ workload.boundaries = '50%';workload.mix = { get = 1, append = 1 } => no `put` o
 [[step]];partition.groups = [['all'], ['voters']] => its sides are the same replicas
 [[step]];partition = { from = 'r1', to = 'r1' } => its sides are the same replicas
 [[step]];partition = { from = 'leader', to = 'any' } => can be the replica at the other end
-cluster.election-timeout = '5m..10m' => no time for an election
 [[step]];pause = 'triggered' => no step has a trigger
 [[override]];message = { from = 'r1', to = 'r2' } => the override changes nothing
 [[override]];message = { from = 'r1', to = 'r2' };lost = true;delay = '1ms' => never arrives

@@ -215,6 +215,12 @@ fn a_latency_in_minutes_gets_a_warning() {
         };
         assert_eq!(["5m", "5ms"].map(warns), [true, false], "{key}");
     }
+    let check = output(
+        "scenario check x.toml",
+        "cluster.election-timeout = '5m..10m'",
+        0,
+    );
+    assert!(check.contains("no time for an election"), "{check}");
 }
 
 #[test]
