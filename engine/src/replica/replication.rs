@@ -546,7 +546,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             slot = slot.next();
         }
         self.core.assert_backlog_bounded(count);
-        let was_requested = self.core.chosen_log.awaits(from, first);
+        // An empty reply answers a prepare, so it says nothing about the request in flight.
+        let was_requested = count > 0 && self.core.chosen_log.awaits(from, first);
         if was_requested {
             self.core.chosen_log.measure_round_trip(now);
         }
