@@ -14,8 +14,7 @@ use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 /// The first seed. No other sweep of this project uses this range.
 const FIRST_SEED: u64 = 6_000_000;
 
-/// A check, a bug that the check detects alone, and the number of seeds of the default suite within
-/// which it must do so.
+/// A check, a bug that the check detects alone, and the number of seeds within which it must do so.
 const ROWS: [(&str, &str, u64); 29] = [
     ("ghost", "accept-below-promise", 20),
     ("agreement", "next-slot-from-own-log", 60),
@@ -48,6 +47,10 @@ const ROWS: [(&str, &str, u64); 29] = [
     ("unexplained-halt", "fsync-retry-trusted", 40),
 ];
 
+/// The checks whose seeds come from one scenario, in which their bug is frequent. The others use the
+/// default suite, where any change to the engine's timing draws a rare bug anew.
+const SCENARIOS: [(&str, &str); 1] = [("session-order", "reads/lease-campaigns")];
+
 /// Prints a table of detections, and returns an error that names each check that missed its bug.
 pub fn run() -> Result<()> {
     let (mut rows, mut misses) = (Vec::new(), Vec::new());
@@ -76,16 +79,21 @@ pub fn run() -> Result<()> {
 /// Returns the number of runs until `check` fails, or `None` if it does not within `max_runs`. The
 /// only other possible failure is a panic, which does not count.
 fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>> {
+    let scenario = SCENARIOS.iter().find(|row| row.0 == check).map(|row| row.1);
     let settings = Settings {
+        scenarios: Vec::from_iter(scenario.map(str::to_owned)),
         bug: Some(bug.to_owned()),
         only: CheckFilter::only([check]),
         ..Settings::default()
     };
     let mut source = scenario_source::open(&settings).map_err(Error::msg)?;
     for number in 0..max_runs {
+        let seed = FIRST_SEED + number;
         let item = Job {
             number,
-            target: Target::Mix(FIRST_SEED + number),
+            target: scenario.map_or(Target::Mix(seed), |name| {
+                Target::Scenario(name.to_owned(), seed)
+            }),
             keep: Artifacts::Line,
         };
         let record = execute(source.as_mut(), &settings, &item, &mut |_| ())
