@@ -83,6 +83,8 @@ pub mod event;
 pub mod fact;
 pub mod fault_model;
 pub mod ids;
+#[doc(hidden)]
+pub mod internal;
 pub mod kit;
 pub mod log_event;
 pub mod membership;

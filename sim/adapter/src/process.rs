@@ -20,6 +20,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
+use crate::internal::{OperatingSystem, Platform};
 use crate::log_event::{LogEvent, LogEventKind, ProtocolFamily};
 use crate::membership::{
     CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature,
@@ -280,6 +281,12 @@ pub trait Process {
     #[doc(hidden)]
     fn finished_tasks(&mut self, _into: &mut Vec<(Task, TaskOutcome)>) {}
 
+    /// Returns the kernel, if the process is a whole machine.
+    #[doc(hidden)]
+    fn operating_system(&mut self) -> Option<&mut dyn OperatingSystem> {
+        None
+    }
+
     /// Returns an estimate of the process's memory use in bytes.
     ///
     /// The simulator calls this periodically to enforce the run's memory limit.
@@ -440,6 +447,12 @@ pub trait Subject: Sync {
     #[doc(hidden)]
     fn native_server(&self) -> Option<&dyn NativeServer> {
         None
+    }
+
+    /// Returns what the engine declares about its machines.
+    #[doc(hidden)]
+    fn declared_platform(&self) -> Platform {
+        Platform::default()
     }
 
     /// Returns the engine's assumptions about the links between replicas.

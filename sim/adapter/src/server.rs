@@ -27,6 +27,11 @@ pub trait NativeServer: Sync {
         None
     }
 
+    /// Returns the target of the file that is `name` on the disk, if that is a symbolic link.
+    fn link_target(&self, _name: FileName) -> Option<String> {
+        None
+    }
+
     /// Returns the entry of `tolerates` that covers the kind of fault `fault`.
     fn class_of(&self, _fault: &str) -> Option<String> {
         None

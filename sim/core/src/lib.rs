@@ -58,6 +58,8 @@
 //! The check named `closing-audit` is step 4 above, and runs in the original world.
 //! [`run::crash_points`] also uses copies, to crash a replica after each of its outputs in turn.
 
+#[doc(hidden)]
+pub mod internal;
 pub mod known_names;
 mod panic_origin;
 pub mod ping;

@@ -65,8 +65,11 @@ fn serve_after_second_outage<O: Observer>(fork: &mut World<O>, within: Span) -> 
 impl<J: TestOracle> Run<J> {
     /// Advances the fault phase, which ends once the script is done and the heal time has come.
     pub(super) fn advance_fault_phase(&mut self) -> StepResult {
-        let heal_at = self.plan.heal.at;
-        let end = self.plan.end.time.max(heal_at);
+        let Some(startup) = self.world.startup() else {
+            return self.handle_event();
+        };
+        let heal_at = self.plan.heal.at + startup;
+        let end = (self.plan.end.time + startup).max(heal_at);
         let script_is_done = self.world.script_is_done();
         if script_is_done && self.world.now() >= heal_at {
             if self.quorum_audits == 0 && self.world.acknowledged() > 0 {

@@ -48,6 +48,8 @@ impl<O: Observer> DynObserver for O {
 pub(super) struct SimContext<O: ?Sized> {
     /// The true simulated time. Replicas see it only through their own clocks.
     pub now: Instant,
+    /// The time that passed before the plan started.
+    pub startup: Span,
     pub queue: EventQueue<ScheduledEvent>,
     pub choices: Box<dyn DecisionSource>,
     pub overrides: Overrides,
@@ -74,6 +76,7 @@ impl SimContext<()> {
     pub fn new(plan: &Plan, choices: Box<dyn DecisionSource>) -> Self {
         Self {
             now: Instant(0),
+            startup: Span(0),
             queue: EventQueue::default(),
             choices,
             overrides: Overrides::new(&plan.overrides),
@@ -91,6 +94,7 @@ impl SimContext<()> {
     pub fn with_observer<O>(self, observer: O) -> SimContext<O> {
         SimContext {
             now: self.now,
+            startup: self.startup,
             queue: self.queue,
             choices: self.choices,
             overrides: self.overrides,
@@ -111,6 +115,7 @@ impl Context<'_> {
     pub fn fork(&self) -> SimContext<()> {
         SimContext {
             now: self.now,
+            startup: self.startup,
             queue: self.queue.clone(),
             choices: self.choices.fork(),
             overrides: self.overrides.clone(),

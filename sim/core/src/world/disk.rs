@@ -31,9 +31,11 @@ mod corruption;
 mod crash;
 mod directory;
 mod file;
+mod journal;
 mod mapped;
 mod memory;
 mod misdirect;
+mod page_cache;
 mod report;
 mod sector;
 mod survival;
@@ -52,13 +54,16 @@ pub use survival::Survivors;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
 use self::crash::name_change;
-use self::directory::{Directory, FileId, NameChange};
+use self::directory::{Directory, FileId};
 use self::file::File;
+use self::journal::JournalEntry;
 use self::misdirect::Misdirection;
+use self::page_cache::PAGE_SECTORS;
 use self::sector::{SECTOR_BYTES, sectors_in};
 use self::survival::Survival;
 use self::sync_set::{SyncSet, Version};
 use synod_adapter::assumptions::Disks;
+use synod_adapter::internal::DiskDetail;
 use synod_adapter::process::MISUSE_PREFIX;
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
@@ -70,6 +75,7 @@ use synod_scenario::fault::UnsyncedSurvival;
 struct InFlightOp {
     ticket: Ticket,
     op: DiskOp,
+    detail: Option<Box<DiskDetail>>,
     /// The file that had the name when the operation was submitted.
     file: Option<FileId>,
     covers: SyncTarget,
@@ -120,6 +126,9 @@ pub struct Disk {
     misdirection: Misdirection,
     /// The file of the latest successful fsync.
     last_synced_file: Option<FileId>,
+    has_page_cache: bool,
+    /// Oldest first. Only a journaled disk with a page cache has entries.
+    journal: Vec<JournalEntry>,
 }
 
 /// The largest capacity in bytes. Sector indices then fit in 32 bits.
@@ -146,6 +155,8 @@ impl Disk {
             flaws: 0,
             misdirection: Misdirection::Nothing,
             last_synced_file: None,
+            has_page_cache: false,
+            journal: Vec::new(),
         };
         disk.format(files);
         disk
@@ -236,6 +247,7 @@ impl Disk {
             file,
             covers,
             name_sequence: self.directory.sequence(),
+            detail: None,
             applied_on_failure: None,
             is_detached: false,
         });
@@ -259,7 +271,15 @@ impl Disk {
             .iter()
             .position(|operation| operation.ticket == ticket)
             .expect("the operation is in flight");
+        if !self.journal.is_empty() {
+            self.commit_journal_for(at, fate);
+        }
         let operation = self.in_flight.remove(at);
+        if self.has_page_cache
+            && let Some(result) = self.complete_in_cache(&operation, fate)
+        {
+            return Completion::of(result);
+        }
         let lands = operation.applied_on_failure.as_deref();
         let lands = lands.map_or(UnsyncedSurvival::Any.into(), Survivors::Those);
         match (operation.op, operation.covers) {
@@ -283,6 +303,7 @@ impl Disk {
                         self.misdirect(file, &synced.cover, hide, choices, by.node);
                 }
                 if fate == DeviceOutcome::Ok
+                    && !self.has_journal()
                     && self.directory.file_synced(file, operation.name_sequence)
                 {
                     self.free_unreferenced_files();
@@ -349,31 +370,25 @@ impl Disk {
                     return Err(DiskError::NoSpace);
                 }
                 self.change(file, |content, stamp| content.truncate(*length, stamp));
+                self.journal_length(file);
             }
             DiskOp::Create(name) => {
                 if self.directory.visible.get(*name).is_some() {
                     return Err(DiskError::Exists);
                 }
                 let file = self.add(File::default());
-                self.directory.change(NameChange::Create, *name, file);
+                self.directory.create(*name, file);
+                self.journal_name(file);
             }
-            DiskOp::Rename { from, to } => {
-                let file = self
-                    .directory
-                    .visible
-                    .get(*from)
-                    .ok_or(DiskError::NotFound)?;
-                if from != to {
-                    self.directory.change(NameChange::Rename, *to, file);
-                }
-            }
+            DiskOp::Rename { from, to } => self.rename(*from, *to, None)?,
             DiskOp::Remove(name) => {
                 let file = self
                     .directory
                     .visible
                     .get(*name)
                     .ok_or(DiskError::NotFound)?;
-                self.directory.change(NameChange::Remove, *name, file);
+                self.directory.remove(*name, file);
+                self.journal_name(file);
             }
             DiskOp::Sync(name) => {
                 let SyncTarget::Names(cover) = covers else {
@@ -390,6 +405,27 @@ impl Disk {
             }
         }
         Ok(DiskOk::Done)
+    }
+
+    fn rename(
+        &mut self,
+        from: FileName,
+        to: FileName,
+        detail: Option<&DiskDetail>,
+    ) -> Result<(), DiskError> {
+        let file = self
+            .directory
+            .visible
+            .get(from)
+            .ok_or(DiskError::NotFound)?;
+        match detail {
+            _ if from == to => return Ok(()),
+            Some(DiskDetail::KeepsSource) => self.directory.create(to, file),
+            Some(DiskDetail::Replaces(name)) => self.directory.rename(from, to, file, Some(*name)),
+            _ => self.directory.rename(from, to, file, None),
+        }
+        self.journal_name(file);
+        Ok(())
     }
 
     /// Writes the sectors for which `lands` returns true, and returns their number.
@@ -516,13 +552,21 @@ impl Disk {
             sectors_in(offset % SECTOR_BYTES + data.len() as u64)
         };
         let sectors = u32::try_from(sectors).expect("a write has fewer than 2^32 sectors");
-        let mut survival =
-            Survival::of(kept, sectors as usize, choices, label).in_blocks_of(self.atomic_sectors);
+        let keeps_prefix = self.has_page_cache;
+        let block = if keeps_prefix {
+            PAGE_SECTORS
+        } else {
+            self.atomic_sectors
+        };
+        let mut survival = Survival::of(kept, sectors as usize, choices, label).in_blocks_of(block);
+        let mut previous_landed = true;
         let mut sector = u32::try_from(*offset / SECTOR_BYTES).unwrap_or(u32::MAX);
         let lands = || {
             let item = (name, UnsyncedPart::Landing(sector));
             sector = sector.saturating_add(1);
-            survival.keeps(item, choices, label)
+            previous_landed =
+                (previous_landed || !keeps_prefix) && survival.keeps(item, choices, label);
+            previous_landed
         };
         let landed = self.write(file, *offset, data, lands).unwrap_or(0);
         (landed, sectors - landed)
@@ -688,6 +732,7 @@ impl Disk {
         self.last_synced_file = self
             .last_synced_file
             .filter(|file| referred[file.0 as usize]);
+        self.journal.retain(|entry| referred[entry.file.0 as usize]);
         for (file, referred) in self.files.iter_mut().zip(referred) {
             if !referred {
                 *file = None;

@@ -43,11 +43,14 @@ impl DiskIo<'_, '_> {
         self.ctx
             .mix_digest(DigestTag::DiskSubmitted, parties, content ^ id.0);
         let machine = &mut self.machines[node];
+        let detail = machine
+            .operating_system()
+            .and_then(|system| system.take_disk_detail(id));
         let op = PendingDiskOp {
             node,
             file: file_of(&request),
             boot: machine.boot,
-            ticket: machine.disk.submit(request),
+            ticket: machine.disk.submit_detailed(request, detail),
             id,
             kind,
         };

@@ -9,6 +9,7 @@ mod scheduling;
 use std::collections::VecDeque;
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::OperatingSystem;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{Now, Process, Subject};
 use synod_adapter::server::{AdminCommand, Joining};
@@ -120,6 +121,11 @@ impl Drop for Machine {
 }
 
 impl Machine {
+    /// Returns the kernel of a running process that has one.
+    pub fn operating_system(&mut self) -> Option<&mut dyn OperatingSystem> {
+        self.process.as_mut()?.operating_system()
+    }
+
     /// Creates a machine that has never started a process.
     pub fn with_disk(disk: Disk, clock: Clock, version: u32) -> Self {
         Self {

@@ -31,6 +31,8 @@ pub(super) const CRASH_POINT_FAULT: FaultNumber = FaultNumber(u16::MAX - 3);
 /// The phase of a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum RunPhase {
+    /// The replicas form their cluster, and the plan has not started.
+    Startup,
     /// The faults of the plan start at their scheduled times.
     #[default]
     Faults,

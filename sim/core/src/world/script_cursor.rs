@@ -185,7 +185,7 @@ impl ScriptCursor {
         let start = match *when {
             When::Next => ctx.now,
             When::After(delay) => ctx.now + delay,
-            When::At(time) => time.max(ctx.now),
+            When::At(time) => (time + ctx.startup).max(ctx.now),
         };
         self.phase = Phase::Waiting(start);
         if start > ctx.now {

@@ -20,6 +20,7 @@ use super::context::DynObserver;
 use super::faults::FaultInjector;
 use super::locks;
 use super::machine::Machines;
+use super::nemesis::RunPhase;
 use super::operator::{Operator, transfer};
 use super::scheduled_event::ScheduledEvent;
 use super::script_cursor::ScriptCursor;
@@ -75,7 +76,7 @@ impl<O: ?Sized> Simulation<O> {
 }
 
 impl<'o> DynSimulation<'o> {
-    /// Schedules the first boots, the faults of the plan, the script and the workload.
+    /// Schedules the first boots, and starts the plan unless the cluster has a startup.
     pub fn start(&mut self) {
         let cluster = &mut self.cluster;
         if let Some(workload) = cluster.config.workload {
@@ -97,11 +98,47 @@ impl<'o> DynSimulation<'o> {
             let boot = ScheduledEvent::Boot { node, fault };
             cluster.ctx.queue.push(Instant(0), boot);
         }
+        if cluster.config.subject.declared_platform().has_startup {
+            cluster.nemesis.phase = RunPhase::Startup;
+        } else {
+            self.start_plan();
+        }
+    }
+
+    /// Starts the plan once every founder has finished its startup, or one has halted.
+    fn check_startup(&mut self) {
+        let Cluster {
+            config, machines, ..
+        } = &mut self.cluster;
+        let has_halted = machines.iter().any(|(_, machine)| machine.gave_up);
+        let is_starting = |node| {
+            machines[node]
+                .operating_system()
+                .is_none_or(|system| system.is_starting())
+        };
+        if has_halted
+            || !config
+                .replicas()
+                .filter(|node| config.is_founder(*node))
+                .any(is_starting)
+        {
+            self.start_plan();
+        }
+    }
+
+    /// Schedules the faults, the script and the workload. The times of the plan count from now.
+    fn start_plan(&mut self) {
+        let cluster = &mut self.cluster;
+        let startup = cluster.ctx.now - Instant(0);
+        (cluster.nemesis.phase, cluster.ctx.startup) = (RunPhase::Faults, startup);
         for (index, timed) in (0..).zip(&cluster.config.plan.nemesis) {
             let start = ScheduledEvent::Nemesis(index);
-            cluster.ctx.queue.push(timed.at, start);
+            cluster.ctx.queue.push(timed.at + startup, start);
         }
-        cluster.ctx.queue.push(Instant(0), ScheduledEvent::Script);
+        cluster
+            .ctx
+            .queue
+            .push(cluster.ctx.now, ScheduledEvent::Script);
         if cluster.config.server.is_some() && cluster.membership.is_active {
             cluster.schedule_poll(Span(0));
         }
@@ -179,6 +216,9 @@ impl<'o> DynSimulation<'o> {
                 self.cluster.audits.on_fault_end(&self.cluster.config, time);
             }
             ScheduledEvent::Script => self.script.tick = true,
+        }
+        if self.cluster.nemesis.phase == RunPhase::Startup {
+            self.check_startup();
         }
         if !self.cluster.machines.finished_tasks.is_empty() {
             self.route_finished_tasks();

@@ -33,6 +33,7 @@ use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
 use super::locks::LockChecker;
 use super::nemesis::FENCING_FAULT;
+use super::nemesis::RunPhase;
 use super::operator::log::MembershipLog;
 use super::operator::result_checker::ResultChecker;
 use super::quorum_audit::requests::AuditRound;
@@ -247,6 +248,12 @@ impl<O: Observer> World<O> {
     /// Returns the reason for [`Self::failure`].
     pub(crate) const fn unmet_expectation(&self) -> Option<&FailureReason> {
         self.sim.script.reason.as_ref()
+    }
+
+    /// Returns the time that passed before the plan started, or `None` if it has not.
+    pub(crate) fn startup(&self) -> Option<Span> {
+        let cluster = &self.sim.cluster;
+        (cluster.nemesis.phase != RunPhase::Startup).then_some(cluster.ctx.startup)
     }
 
     /// Returns whether every step of the script is complete, including background requests.

@@ -15,6 +15,7 @@ use crate::world::counters::{Effect, Milestone};
 use crate::world::digest::DigestTag;
 use crate::world::faults::old_copies;
 use crate::world::machine::{INBOX_MAX, QueuedInput, SessionChange, SessionNotice, State};
+use crate::world::nemesis::RunPhase;
 use crate::world::nemesis::SCRIPT_RESTART;
 use crate::world::scheduled_event::{Packet, PendingDiskOp, SessionTimer};
 
@@ -29,6 +30,11 @@ impl DynCluster<'_> {
             self.trackers.sometimes.expire(node);
             self.trackers.leaders.resigned(node);
             self.step(node, Input::Boot { entropy });
+            if self.nemesis.phase == RunPhase::Startup
+                && let Some(system) = self.machines[node].operating_system()
+            {
+                system.begin_startup();
+            }
         }
     }
 

@@ -232,7 +232,10 @@ impl DynCluster<'_> {
     /// the step's outputs.
     fn perform_memory_ops(&mut self, node: Node, crash: Option<TriggeredCrash>) {
         let ops = &mut self.machines.memory_buffer;
-        if let Some(crash) = crash {
+        // A kernel reports which bytes have changed, but not in which order, so no prefix is a possible state.
+        if let Some(crash) = crash
+            && !self.config.subject.declared_platform().has_page_cache
+        {
             ops.truncate(crash.memory_ops_before(&mut self.ctx, node, ops.len()));
         }
         let matches = |it: &_| matching_stores(ops, it).count();

@@ -85,6 +85,13 @@ impl Disk {
             under_way: self.end_in_flight(kept, &names, choices, sectors),
             ..PowerReport::default()
         };
+        let names_label = StreamKey::fault(Topic::NamesKeep, by);
+        let kept_names = if self.has_journal() {
+            self.cut_journal(kept, choices, names_label);
+            UnsyncedSurvival::Nothing.into()
+        } else {
+            kept
+        };
         let mut survived = Vec::new();
         for (at, file) in (0..).zip(&mut self.files) {
             if let Some(file) = file
@@ -123,9 +130,7 @@ impl Disk {
                 }
             }
         }
-        let lost = self
-            .directory
-            .lose_power(kept, choices, StreamKey::fault(Topic::NamesKeep, by));
+        let lost = self.directory.lose_power(kept_names, choices, names_label);
         (report.lost_names, report.returned_names) = (lost.lost, lost.returned);
         report.names = lost.undone;
         report.sectors.sort_unstable();
@@ -143,6 +148,7 @@ impl Disk {
     pub fn lose_everything(&mut self) -> bool {
         let held = self.files.iter().any(Option::is_some);
         self.files.clear();
+        self.journal.clear();
         self.last_synced_file = None;
         let journaled = self.directory.journaled;
         self.directory = Directory::default();
@@ -182,9 +188,7 @@ impl Disk {
                 self.describe_change(&operation, names),
                 choices,
                 label,
-            ) && self
-                .perform(&operation.op, operation.file, SyncTarget::Nothing)
-                .is_ok()
+            ) && self.perform_detailed(&operation).is_ok()
             {
                 report.landed_operations += 1;
             } else {
@@ -258,6 +262,9 @@ impl Disk {
         let Some(operation) = open.find(|operation| operation.ticket == ticket) else {
             return Vec::new();
         };
+        if self.has_page_cache && is_mutation(&operation.op) {
+            return Vec::new();
+        }
         if let Some((file, part)) = name_change(&operation.op) {
             return vec![UnsyncedItem { file, part }];
         }

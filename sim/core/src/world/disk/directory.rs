@@ -12,7 +12,7 @@ use super::survival::{Survival, Survivors};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct FileId(pub u32);
 
-/// A map from names to files, sorted by name. A file has at most one name.
+/// A map from names to files, sorted by name. Only hard links give a file several names.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Names(Vec<(FileName, FileId)>);
 
@@ -51,7 +51,7 @@ impl Names {
 
 /// The kind of a name operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum NameChange {
+enum NameChange {
     Create,
     Rename,
     Remove,
@@ -77,6 +77,10 @@ struct UnsyncedNameOp {
     /// The file's name before a rename, and otherwise `name`.
     previous: FileName,
     file: FileId,
+    /// Whether a renamed file has further names.
+    has_links: bool,
+    /// Another name that a rename removes.
+    replaced: Option<FileName>,
 }
 
 /// The effect of a power loss on the directory.
@@ -128,15 +132,54 @@ impl Directory {
         }
     }
 
-    /// Applies a name operation to the visible names, and records it as unsynced.
-    pub fn change(&mut self, change: NameChange, name: FileName, file: FileId) {
-        let operation = UnsyncedNameOp {
+    /// Gives `file` the unused `name`.
+    pub fn create(&mut self, name: FileName, file: FileId) {
+        self.change(self.next_operation(NameChange::Create, name, file));
+    }
+
+    pub fn remove(&mut self, name: FileName, file: FileId) {
+        self.change(self.next_operation(NameChange::Remove, name, file));
+    }
+
+    /// Renames `file`, and removes the name `replaced` in the same operation.
+    pub fn rename(
+        &mut self,
+        from: FileName,
+        to: FileName,
+        file: FileId,
+        replaced: Option<FileName>,
+    ) {
+        let has_links = self
+            .visible
+            .iter()
+            .any(|(name, other)| other == file && name != from);
+        self.change(UnsyncedNameOp {
+            previous: from,
+            has_links,
+            replaced,
+            ..self.next_operation(NameChange::Rename, to, file)
+        });
+    }
+
+    const fn next_operation(
+        &self,
+        change: NameChange,
+        name: FileName,
+        file: FileId,
+    ) -> UnsyncedNameOp {
+        UnsyncedNameOp {
             number: self.next_sequence,
             change,
             name,
-            previous: self.visible.name_of(file).unwrap_or(name),
+            previous: name,
             file,
-        };
+            has_links: false,
+            replaced: None,
+        }
+    }
+
+    /// Applies a name operation to the visible names, and records it as unsynced.
+    fn change(&mut self, operation: UnsyncedNameOp) {
         self.next_sequence += 1;
         self.recent = None;
         apply(operation, &mut self.visible);
@@ -273,9 +316,15 @@ fn apply(operation: UnsyncedNameOp, names: &mut Names) {
     match operation.change {
         NameChange::Create => names.set(operation.name, operation.file),
         NameChange::Rename => {
-            if let Some(old) = names.name_of(operation.file) {
+            if !names.unset(operation.previous, operation.file)
+                && !operation.has_links
+                && let Some(old) = names.name_of(operation.file)
+            {
                 names.unset(old, operation.file);
             }
+            names
+                .0
+                .retain(|(name, _)| Some(*name) != operation.replaced);
             names.set(operation.name, operation.file);
         }
         NameChange::Remove => {

@@ -310,6 +310,16 @@ impl File {
         stranded
     }
 
+    /// Makes the next power loss undo a length from version `lengths` on, and sectors from version `sectors` on.
+    pub fn abandon(&mut self, lengths: Version, sectors: Option<Version>) {
+        self.length_dirty.take_if(|version| *version >= lengths);
+        for entry in &mut self.unsynced {
+            entry
+                .dirty
+                .take_if(|version| sectors.is_some_and(|first| *version >= first));
+        }
+    }
+
     /// Evicts a stranded sector, so that reads return its durable content. Does nothing if that
     /// would restore truncated bytes beyond the visible length.
     fn evict(&mut self, sector: u32) {

@@ -21,6 +21,9 @@ impl Disk {
     /// would get a signal or lose data.
     pub fn perform_memory_op(&mut self, op: &MemoryOp) {
         match op {
+            MemoryOp::Store { file, offset, data } if self.has_page_cache => {
+                self.store_in_cache(*file, *offset, data)
+            }
             MemoryOp::Store { file, offset, data } => {
                 self.map(*file, *offset, data.len() as u64)
                     .store(*offset, data);

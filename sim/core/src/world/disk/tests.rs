@@ -16,6 +16,7 @@ mod fsync;
 mod name_durability;
 mod operations;
 mod optional_guarantees;
+mod page_cache;
 mod persistent_memory;
 
 /// Returns `answers` and then zeros as its decisions, and records the range of each draw.

@@ -159,6 +159,9 @@ impl Lifecycle<'_, '_> {
         fault: FaultNumber,
         down_until: Option<FaultNumber>,
     ) {
+        if matches!(kind, CrashMode::Power(_)) {
+            self.leave_sessions_half_open(node);
+        }
         let was_running = self.take_down(node, down_until);
         if was_running {
             self.ctx.fault_counts.credit(fault);
@@ -178,6 +181,20 @@ impl Lifecycle<'_, '_> {
                     self.ctx.fault_counts.credit(fault);
                 }
                 count_lost_data(self.ctx, node, &report);
+            }
+        }
+    }
+
+    /// Tells the kernels of the peers that `node`, which is about to lose power, sends them no reset.
+    fn leave_sessions_half_open(&mut self, node: Node) {
+        for peer in self.config.replicas() {
+            let received = self.machines[node]
+                .operating_system()
+                .and_then(|system| system.received_from(peer));
+            if let (Some(received), Some(system)) =
+                (received, self.machines[peer].operating_system())
+            {
+                system.on_peer_power_loss(node, received);
             }
         }
     }

@@ -187,5 +187,6 @@ fn healthy_quorum(world: &Outbox<'_, '_>, leader: Node, start: Instant) -> Optio
         && has_quorum
         && has_majority(&plan.cluster.founders())
         && world.membership.commands.iter().all(survives);
-    (is_settled && is_reliable && is_healthy && world.ctx.now < plan.heal.at).then_some(healthy)
+    (is_settled && is_reliable && is_healthy && world.ctx.now < plan.heal.at + world.ctx.startup)
+        .then_some(healthy)
 }

@@ -1,0 +1,107 @@
+//! Items that only Synod's own crates use. They can change in any release.
+
+use std::ops::Range;
+
+use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
+pub use synod_port::memory::MemoryOp;
+
+use crate::Node;
+
+/// What an engine declares about the machines on which it runs.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Platform {
+    /// Whether files behave as on Linux, behind a page cache.
+    ///
+    /// A kill leaves a prefix of a write. An operation that fails with an I/O error changes nothing that is
+    /// visible, unless it is an fsync. A [`MemoryOp::Store`] is a write that completes at once, and
+    /// [`DiskOp::SyncDir`] is `syncfs`. A journal orders truncations along with names.
+    pub has_page_cache: bool,
+    /// Whether the plan of a run starts only once no machine [is starting](OperatingSystem::is_starting).
+    pub has_startup: bool,
+}
+
+/// The part of a disk operation that [`DiskOp`] cannot express.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum DiskDetail {
+    /// A `List` returns [`FileStatus`] records as data.
+    Statuses,
+    /// A `Rename` keeps the old name, as a hard link.
+    KeepsSource,
+    /// A `Rename` also removes this name, atomically.
+    Replaces(FileName),
+    /// A `Sync` covers only these bytes.
+    Range(Range<u64>),
+}
+
+/// A name on the disk, and what it refers to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FileStatus {
+    /// The name.
+    pub name: FileName,
+    /// A number that hard links share.
+    pub inode: u32,
+    /// The length in bytes.
+    pub length: u64,
+}
+
+impl FileStatus {
+    /// Returns the data for [`DiskDetail::Statuses`].
+    pub fn encode(files: impl Iterator<Item = Self>) -> Bytes {
+        let lines = files.map(|file| format!("{} {} {}\n", file.inode, file.length, file.name));
+        String::from_iter(lines).into_bytes().into()
+    }
+
+    /// Reverses [`encode`](Self::encode).
+    #[must_use]
+    pub fn decode(data: &[u8]) -> Option<Vec<Self>> {
+        let parse = |line: &str| {
+            let mut fields = line.splitn(3, ' ');
+            Some(Self {
+                inode: fields.next()?.parse().ok()?,
+                length: fields.next()?.parse().ok()?,
+                name: FileName::new(fields.next()?)?,
+            })
+        };
+        str::from_utf8(data).ok()?.lines().map(parse).collect()
+    }
+}
+
+/// How much of a session has reached one of its ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Received {
+    /// The number of the session.
+    pub session: u64,
+    /// The number of messages.
+    pub messages: u64,
+}
+
+/// The kernel of a [`Process`](crate::Process) that is a whole machine.
+pub trait OperatingSystem {
+    /// Removes the detail of an operation of the last step.
+    fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail>;
+
+    /// Returns what has arrived in the latest session with `peer`.
+    fn received_from(&self, peer: Node) -> Option<Received>;
+
+    /// Announces that a session ends without a reset, because `peer` has lost power after it had `received`
+    /// this much.
+    fn on_peer_power_loss(&mut self, peer: Node, received: Received);
+
+    /// Starts the commands that form a new cluster. It follows the first boot of each founder.
+    fn begin_startup(&mut self);
+
+    /// Returns whether those commands have yet to succeed.
+    fn is_starting(&self) -> bool;
+}
+
+/// A disk without faults whose operations complete at once.
+pub trait ImmediateDisk {
+    /// Returns the result of `op`.
+    ///
+    /// # Errors
+    /// Fails if the operation is invalid, or if the disk is full.
+    fn perform_now(&mut self, op: DiskOp, detail: Option<DiskDetail>) -> Result<DiskOk, DiskError>;
+
+    /// Applies a store to a mapped file.
+    fn store_now(&mut self, op: &MemoryOp);
+}
