@@ -124,7 +124,10 @@ pub fn work_from(
         Engine::installed().inspect(|engine| engine.stop_idle_children());
         std::process::exit(0);
     });
-    std::thread::spawn(watch_for_hung_step);
+    // In the step of a server, this process only emulates its kernel. `--step-timeout` limits the server.
+    if synod_adapter::server::installed().is_none() {
+        std::thread::spawn(watch_for_hung_step);
+    }
     let Ok(first) = lines.recv() else { return 0 };
     let opened = serde_json::from_str::<Settings>(&first)
         .map_err(|error| error.to_string())
