@@ -31,16 +31,20 @@ pub(crate) struct ExecOptions {
     /// --server-file`)
     #[arg(long, global = true, env = "SYNOD_SERVER", value_name = "FILE", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
     server: Option<String>,
-    /// With --exec, report a hang if a replica takes this long for one step. With --server, stop if a
+    /// With --exec, report a hang if a replica takes this long for one step. With --server or `run`, stop if a
     /// thread computes this long without a system call [default: 10s]
     #[arg(long, global = true, env = "SYNOD_STEP_TIMEOUT", value_name = "TIME", value_parser = units::duration, help_heading = "Global options")]
     step_timeout: Option<Duration>,
 }
 
 impl ExecOptions {
+    pub fn step_timeout(&self) -> Duration {
+        self.step_timeout.unwrap_or(STEP_TIMEOUT)
+    }
+
     /// Starts the engine, if there is one, and makes it the default.
     pub fn install(&self, command: &Command) -> Result<(), CommandError> {
-        let step_timeout = self.step_timeout.unwrap_or(STEP_TIMEOUT);
+        let step_timeout = self.step_timeout();
         match (&self.exec, &self.server) {
             (None, None) => Ok(()),
             (Some(exec), None) => Engine::start(exec, step_timeout)

@@ -53,7 +53,11 @@ fn write_files(folder: &Path, files: &BTreeMap<FileName, Vec<u8>>) -> io::Result
     std::os::unix::fs::DirBuilderExt::mode(&mut folders, 0o700);
     folders.recursive(true).create(folder)?;
     paths.iter().try_for_each(|(path, file)| match file {
-        Some(name) => fs::write(folder.join(path), &files[name]),
+        Some(name) => match server::installed().and_then(|server| server.link_target(*name)) {
+            #[cfg(unix)]
+            Some(target) => std::os::unix::fs::symlink(target, folder.join(path)),
+            _ => fs::write(folder.join(path), &files[name]),
+        },
         None => folders.create(folder.join(path)),
     })
 }

@@ -21,6 +21,7 @@
 //! | run many seeds | `sweep`, `merge`, `triage`, `diff`, `crash_points` |
 //! | debug one run | `replay`, `shrink`, `explain`, `trace` |
 //! | write scenarios and adapters | `scenario`, `try_scenario`, `new_harness`, `schema` |
+//! | run one program on the emulated kernel | `run` |
 //! | measure the harness | `bugs`, `hunt`, `bench` |
 //! | check a recorded history | [`check_history`] |
 //! | run scenarios from `cargo test` | [`testing`] |
@@ -74,6 +75,7 @@ mod profile;
 #[doc(hidden)]
 pub mod released;
 mod replay;
+mod run;
 mod run_selector;
 mod scenario;
 mod scenario_warnings;
@@ -213,7 +215,11 @@ const VERBOSITY_MAX: u8 = 2;
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let (cli, matches) = match parse(&arguments) {
-        Ok(parsed) => parsed,
+        Ok((Invocation::Released(cli), matches)) => (*cli, matches),
+        Ok((Invocation::Run(arguments, global, exec), _)) => {
+            terminal::init(&global);
+            return run::run(arguments, exec.step_timeout(), global.verbose > 0);
+        }
         Err(error) => {
             // `clap` also returns `--help` and `--version` as errors. Those go to standard output.
             if error.use_stderr() {
@@ -283,10 +289,17 @@ fn definition() -> clap::Command {
         .help("The weights of the default suite")
         .num_args(1..)
         .value_parser(clap::value_parser!(u32));
-    ExecOptions::augment_args(Cli::command()).mut_subcommand("worker", |it| it.arg(weights))
+    ExecOptions::augment_args(Cli::command().subcommand(run::RunArgs::command().display_order(5)))
+        .mut_subcommand("worker", |it| it.arg(weights))
 }
 
-fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error> {
+/// A parsed command line. [`Command`] is exhaustive, so it lacks the later subcommands.
+enum Invocation {
+    Released(Box<Cli>),
+    Run(run::RunArgs, GlobalOptions, ExecOptions),
+}
+
+fn parse(arguments: &[OsString]) -> Result<(Invocation, clap::ArgMatches), clap::Error> {
     let mut command = definition();
     let matches = command.try_get_matches_from_mut(arguments)?;
     if let Some(("sweep", sweep)) = matches.subcommand()
@@ -294,8 +307,17 @@ fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error>
     {
         return Err(command.error(ErrorKind::ArgumentConflict, message));
     }
-    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
-    Ok((cli, matches))
+    let invocation = match matches.subcommand_matches("run") {
+        Some(run) => Invocation::Run(
+            run::RunArgs::from_arg_matches(run)?,
+            GlobalOptions::from_arg_matches(&matches)?,
+            ExecOptions::from_arg_matches(&matches)?,
+        ),
+        None => Invocation::Released(Box::new(
+            Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?,
+        )),
+    };
+    Ok((invocation, matches))
 }
 
 /// Returns the text of `--version`.

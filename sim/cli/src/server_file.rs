@@ -34,6 +34,7 @@ pub(crate) fn install(
             .warnings()
             .iter()
             .for_each(|it| crate::terminal::warn(it));
+        synod_native::internal::cpu_caveat().inspect(|caveat| crate::terminal::note(caveat));
         server.check_start().map_err(CommandError::usage)?;
     }
     server.install().map_err(CommandError::usage)

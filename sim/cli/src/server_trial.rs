@@ -75,7 +75,11 @@ pub(crate) fn check() -> Result<(), CommandError> {
         );
         let trial = server.observe_trial(&mut || {
             let record = run(&spec).record;
-            failure = record.message.map(|message| (record.verdict, message));
+            let is_wrong_result = record.verdict == Verdict::Safety
+                && record.check.as_deref() != Some(UNEXPLAINED_HALT);
+            failure = record
+                .message
+                .map(|message| ((record.verdict, is_wrong_result), message));
         });
         server.take_error().map_or(Ok((trial, failure)), |error| {
             Err(CommandError::usage(error))
@@ -103,7 +107,12 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let (synod, name) = (invocation(), subject.name());
     let replay = format!("{synod} replay {SERVER_TRIAL} --seed 0");
     let (finding, evidence, causes) = match verdict {
-        Verdict::Safety => (
+        (Verdict::Safety, false) => (
+            "exits",
+            violation(&replay),
+            "Its command or its configuration is probably wrong, but the server may also have a bug.",
+        ),
+        (Verdict::Safety, true) => (
             "returns a wrong result",
             violation(&replay),
             "Either the server has a bug, or its server file is wrong: a read must be linearizable, \

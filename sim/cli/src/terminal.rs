@@ -179,6 +179,12 @@ pub fn warn(message: &str) {
     print_stderr(&format!("{style}warning{style:#}: {message}"));
 }
 
+/// Prints a note to standard error.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) fn note(message: &str) {
+    print_stderr(&format!("note: {message}"));
+}
+
 /// Returns the process-wide flag that Ctrl-C or SIGTERM sets. The first call installs the signal
 /// handler. A second signal exits the process immediately.
 #[must_use]

@@ -8,7 +8,7 @@ use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Kernel, fs};
 use crate::server_file::placeholders::Placeholders;
 use crate::server_log::ServerLog;
-use crate::trial;
+use crate::{blame, trial};
 
 /// The time for a command that nothing waits for, in maximum election timeouts.
 const TIMEOUT_ELECTIONS: u64 = 8;
@@ -60,8 +60,7 @@ impl AdminCommands {
             node: command.target().unwrap_or(local.node),
             ..local
         };
-        let process = kernel.start(&target.program(template)?)?;
-        fs::TEMPORARY.clone_into(&mut kernel.tasks[process].working_directory);
+        let process = kernel.start(&target.program(template)?, fs::TEMPORARY)?;
         out.push(match command.target() {
             Some(node) => note(format_args!("runs `{key}` for {node}")),
             None => note(format_args!("runs `{key}`")),
@@ -86,11 +85,7 @@ impl AdminCommands {
     }
 
     /// Ends the commands that have exited or are overdue. Returns whether there was one.
-    pub fn collect(
-        &mut self,
-        kernel: &mut Kernel,
-        out: &mut Vec<Output>,
-    ) -> Result<bool, RunnerError> {
+    pub fn collect(&mut self, kernel: &mut Kernel, out: &mut Vec<Output>) -> bool {
         let is_over = |it: &mut RunningCommand| {
             kernel.tasks.exit_of(it.process).is_some() || kernel.now() >= it.deadline
         };
@@ -116,13 +111,15 @@ impl AdminCommands {
                 });
                 TaskOutcome::Done
             } else {
-                log.check_refusals(kernel)?;
-                trial::note_failed_command(key, format!("{end}:\n{}", log.excerpt()));
+                trial::note_failed_command(
+                    key,
+                    format!("{end}:\n{}", blame::report(kernel, process, &log)),
+                );
                 TaskOutcome::Unknown
             };
             self.finished.push((task, outcome));
         }
-        Ok(has_news)
+        has_news
     }
 
     pub fn deadline(&self) -> Option<u64> {

@@ -2,17 +2,24 @@
 
 use std::io;
 
+use crate::kernel::gaps::Gap;
+use crate::kernel::output::{MIB_PER_BOOT, MIB_PER_SECOND};
+use crate::kernel::platform::MEMORY_BYTES;
+
 /// A limit of the runner, or a problem with its host.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RunnerError {
     #[error("it uses {0}, which the emulated kernel does not support")]
     Unsupported(String),
     #[error(
-        "a thread ran for {seconds} s without a system call, at address {address:#x}; threads switch \
-         only at system calls, so a spin loop must call `sched_yield`, and a long computation needs \
-         a higher --step-timeout"
+        "a thread ran for {seconds} s without a system call, at address {address:#x}; a long computation \
+         needs a higher --step-timeout, and a spin loop that counts its rounds must call `sched_yield`"
     )]
     Spin { seconds: u64, address: u64 },
+    #[error(
+        "a thread spins at address {0:#x} without a system call, and no other thread ends its loop"
+    )]
+    EndlessLoop(u64),
     #[error(
         "this system forbids `ptrace`; allow it in the container's seccomp profile, set \
          kernel.yama.ptrace_scope to 0 or 1, and do not run Synod under a debugger or `strace -f`"
@@ -23,12 +30,20 @@ pub(crate) enum RunnerError {
          container's seccomp profile, or use Docker's --security-opt seccomp=unconfined"
     )]
     PersonalityForbidden,
-    #[error("cannot execute {0}: {1}")]
+    #[error("cannot execute {0}: {1}{hint}", hint = if .1.kind() == io::ErrorKind::NotFound { "; the interpreter in its first line, or its dynamic loader, is missing" } else { "" })]
     Execute(String, io::Error),
     #[error("its process was killed from outside, perhaps for lack of memory")]
     Killed,
-    #[error("it failed after the emulated kernel refused {refused}:\n{log}")]
-    Refused { refused: String, log: String },
+    #[error("one of its processes uses more than {} GiB of memory, which is the limit", MEMORY_BYTES >> 30)]
+    MemoryLimit,
+    #[error("it needs more memory than the {} MiB of address space that `ulimit -v` allows", .0 >> 20)]
+    AddressSpaceLimit(u64),
+    #[error(
+        "its log exceeds the limit of {MIB_PER_SECOND} MiB per simulated second or {MIB_PER_BOOT} MiB per boot; lower its log level"
+    )]
+    LogLimit,
+    #[error("it ended just after {gap}, which may be the cause:\n{log}")]
+    Refused { gap: Gap, log: String },
     #[error("`{command}` {outcome}:\n{log}")]
     Command {
         command: String,

@@ -1,12 +1,13 @@
 //! Carries segments over the simulated network, and labels them for faults and for the event log.
 
-use std::net::SocketAddrV4;
+use std::net::{IpAddr, SocketAddr};
 
 use synod_adapter::kit::frame::{Packed, pack, strip_checksum, unpack, with_checksum};
 use synod_adapter::process::MessageInfo;
 use synod_adapter::{Bytes, Reader};
 
-use crate::kernel::net::{Payload, Segment};
+use crate::kernel::net::address::IPV6_PREFIX;
+use crate::kernel::net::{Datagram, Payload, Segment};
 use crate::server_log::{Role, printable};
 
 const KINDS: &[&str] = &[
@@ -34,12 +35,39 @@ pub(crate) fn encode(segment: &Segment, role: Role) -> Bytes {
         Payload::Window(bytes) => (3, &bytes.to_le_bytes()),
         Payload::Fin => (4, &[]),
         Payload::Reset => (5, &[]),
-        Payload::Datagram(bytes) => (6, bytes),
+        Payload::Datagram(it) => (
+            6,
+            &[&[it.hop_limit, it.traffic_class], &it.bytes[..]].concat(),
+        ),
         Payload::Unreachable => (7, &[]),
     };
-    let addresses = [segment.from, segment.to]
-        .map(|it| u64::from(it.ip().to_bits()) << 16 | u64::from(it.port()));
-    frame(kind, role, addresses, data)
+    frame(
+        kind,
+        role,
+        [segment.from, segment.to].map(pack_address),
+        data,
+    )
+}
+
+/// Marks a packed address as one in the replicas' IPv6 network.
+const IS_IPV6: u64 = 1 << 48;
+
+fn pack_address(address: SocketAddr) -> u64 {
+    u64::from(address.port())
+        | match address.ip() {
+            IpAddr::V4(ip) => u64::from(ip.to_bits()) << 16,
+            IpAddr::V6(ip) => u64::from(ip.to_bits() as u32) << 16 | IS_IPV6,
+        }
+}
+
+fn unpack_address(word: u64) -> SocketAddr {
+    let host = (word >> 16) as u32;
+    let ip = if word & IS_IPV6 == 0 {
+        IpAddr::V4(host.into())
+    } else {
+        IpAddr::V6((IPV6_PREFIX | u128::from(host)).into())
+    };
+    SocketAddr::new(ip, word as u16)
 }
 
 pub(crate) fn encode_line(line: &[u8], role: Role) -> Bytes {
@@ -78,11 +106,18 @@ pub(crate) fn decode(frame: &[u8]) -> Option<Segment> {
         3 => Payload::Window(u32::from_le_bytes(rest.try_into().ok()?)),
         4 => Payload::Fin,
         5 => Payload::Reset,
-        6 => Payload::Datagram(rest.to_vec()),
+        6 => {
+            let (&[hop_limit, traffic_class], bytes) = rest.split_first_chunk()?;
+            Payload::Datagram(Datagram {
+                bytes: bytes.to_vec(),
+                hop_limit,
+                traffic_class,
+            })
+        }
         7 => Payload::Unreachable,
         _ => return None,
     };
-    let [from, to] = [from, to].map(|it| SocketAddrV4::new(((it >> 16) as u32).into(), it as u16));
+    let [from, to] = [from, to].map(unpack_address);
     Some(Segment { from, to, payload })
 }
 
@@ -110,7 +145,7 @@ impl Reader for FrameReader {
         }
         let Segment { from, to, payload } = decode(frame)?;
         let ports = format!("port {} to {}", from.port(), to.port());
-        let (Payload::Data(bytes) | Payload::Datagram(bytes)) = payload else {
+        let (Payload::Data(bytes) | Payload::Datagram(Datagram { bytes, .. })) = payload else {
             return Some(ports);
         };
         let shown = bytes.iter().take(SHOWN_BYTES).map(|it| {

@@ -1,136 +1,188 @@
 //! The emulated Linux kernel of one machine, from a boot to a crash.
 //!
-//! The kernel is plain data. It reaches a CPU and memory through a [`Platform`], and the simulated
+//! The kernel is plain data. It reaches CPUs and memory through its [`Hardware`], and the simulated
 //! network and disk through [`Effect`]s. [`calls`] has the system calls, and the other modules the
 //! objects on which they act.
 
+mod arguments;
 mod call;
-mod calls;
+pub mod calls;
 mod descriptors;
 mod epoll;
 pub mod fs;
+pub mod gaps;
+pub mod hardware;
+mod lifecycle;
 pub mod memory;
 pub mod net;
+pub mod output;
 pub mod pipe;
 pub mod platform;
 mod readiness;
 pub mod scheduler;
 mod signal_frame;
 mod signals;
+pub mod table;
 pub mod tasks;
 #[cfg(test)]
-mod tests;
+pub mod tests;
+pub mod text;
 mod timer;
 
-use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
-use synod_adapter::{DiskOp, Node, OpId};
+use synod_adapter::Node;
+use synod_adapter::internal::MemoryOp;
 
+use self::arguments::Fd;
 use self::call::{Call, Outcome};
-use self::descriptors::{Descriptors, Object, OpenFile, OpenFileId, OpenFiles};
-use self::fs::FileSystem;
+use self::calls::shared_memory::SharedSegment;
+use self::descriptors::{Object, OpenFile, OpenFileId, OpenFiles};
+use self::fs::disk::DiskRequest;
+use self::fs::inode::{InodeId, Kind};
 use self::fs::locks::LockOwner;
+use self::fs::tree::Tree;
+use self::fs::{FileSystem, layout};
+use self::gaps::{Gap, Gaps};
+use self::hardware::Hardware;
 use self::memory::Memory;
+use self::net::local::LocalSockets;
 use self::net::{Network, Segment};
-use self::pipe::{PipeEnd, StandardPipes};
-use self::platform::{Platform, Program, Registers};
+use self::output::{OutputMeter, Stream};
+use self::pipe::{Pipe, PipeId};
+use self::platform::{Clock, Program};
 use self::scheduler::SchedulerState;
+use self::table::Table;
 use self::tasks::{Process, ProcessId, Tasks, Thread};
 use crate::error::RunnerError;
 
 /// Something that a machine does to the outside.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Effect {
-    Disk(OpId, DiskOp),
+    Disk(DiskRequest),
+    /// A store to a mapped file, which reaches the page cache at once.
+    Store(MemoryOp),
     Send(Node, Segment),
-    /// A write to standard output or standard error, by a [started](Kernel::start) process or a descendant.
-    Log(ProcessId, Vec<u8>),
+    /// The output of a [started](Kernel::start) process or a descendant.
+    Log(ProcessId, Stream, Vec<u8>),
 }
 
+/// A clone shares only the [`Hardware`] with its original.
+#[derive(Clone)]
 pub(crate) struct Kernel {
     pub tasks: Tasks,
     pub files: OpenFiles,
     pub fs: FileSystem,
     pub net: Network,
+    pub local_sockets: LocalSockets,
+    pub pipes: Table<Pipe>,
+    pub segments: Table<SharedSegment>,
     pub scheduler: SchedulerState,
     pub random: ChaCha8Rng,
+    pub boot_id: u128,
     /// The wall time at which the first program was [started](Self::start).
     pub started_at: u64,
     /// Oldest first.
     pub effects: Vec<Effect>,
-    /// The latest request, by error number, that was refused although Linux would have served it.
-    pub refusals: BTreeMap<i32, String>,
-    pub platform: Box<dyn Platform>,
+    /// `None` allows any amount of output.
+    pub output_meter: Option<OutputMeter>,
+    pub gaps: Gaps,
+    pub hardware: Rc<Hardware>,
 }
 
 impl Kernel {
-    pub fn new(
-        platform: Box<dyn Platform>,
-        fs: FileSystem,
-        net: Network,
-        entropy: [u8; 32],
-    ) -> Self {
-        let mut random = ChaCha8Rng::from_seed(entropy);
+    pub fn new(hardware: Hardware, mut tree: Tree, mut net: Network, entropy: [u8; 32]) -> Self {
+        let (mut random, hardware) = (ChaCha8Rng::from_seed(entropy), Rc::new(hardware));
+        layout::add_host_names(&mut tree, &net);
+        net.skip_ports(random.next_u32());
         Self {
             // Programs seed their RNGs with their process id.
             tasks: Tasks::new(1000 + random.next_u32() % 8000),
             files: OpenFiles::default(),
-            fs,
+            fs: FileSystem::new(tree, hardware.clone()),
             net,
+            local_sockets: LocalSockets::default(),
+            pipes: Table::default(),
+            segments: Table::default(),
             scheduler: SchedulerState::default(),
+            boot_id: xxhash_rust::xxh3::xxh3_128(&entropy),
             random,
             started_at: 0,
             effects: Vec::new(),
-            refusals: BTreeMap::new(),
-            platform,
+            output_meter: Some(OutputMeter::default()),
+            gaps: Gaps::default(),
+            hardware,
         }
     }
 
-    /// Starts a process without a parent, in the data folder.
-    pub fn start(&mut self, program: &Program) -> Result<ProcessId, RunnerError> {
-        let (memory, registers) = self.load(program)?;
+    /// Starts a process without a parent, in `folder`.
+    pub fn start(&mut self, program: &Program, folder: &str) -> Result<ProcessId, RunnerError> {
+        let (space, registers) = lifecycle::load(self, program, None)?;
         if self.started_at == 0 {
-            self.started_at = self.platform.clock().wall();
+            self.started_at = self.clock().wall();
         }
-        let mut descriptors = Descriptors::default();
-        for (number, object) in (0..).zip([Object::Null, Object::Log, Object::Log]) {
-            descriptors.set(number, self.files.add(object, libc::O_RDWR), false);
+        let directory = self.fs.tree.find(folder).unwrap_or(InodeId::FIRST);
+        self.fs.tree[directory].opens += 1;
+        // As under a service manager's wrapper, the program has a session to itself, but does not lead it.
+        let [leader, id] = [(); 2].map(|()| ProcessId(self.tasks.new_thread_id().0));
+        let mut process = Process {
+            group: leader,
+            session: leader,
+            ..Process::new(id, space, directory, self.now())
+        };
+        process.program = Rc::new(program.clone());
+        process.executable = self.hardware.memory(space).image().executable.clone();
+        for (number, object) in (0..).zip([
+            Object::Input,
+            Object::Log(Stream::Output),
+            Object::Log(Stream::Error),
+        ]) {
+            process
+                .descriptors
+                .set(Fd(number), self.add_file(object, libc::O_RDWR), false);
         }
-        let id = self
-            .tasks
-            .add_process(Process::new(memory, descriptors, fs::DATA.to_owned()));
-        self.tasks
-            .threads
-            .insert(id.first_thread(), Thread::new(id, registers));
+        self.tasks.processes.insert(id, process);
+        self.tasks.threads.insert(
+            id.first_thread(),
+            Thread::new(id, registers, program.name()),
+        );
         Ok(id)
     }
 
-    /// Connects the standard input and output of a new process to `pipes`.
-    pub fn redirect(&mut self, process: ProcessId, pipes: &StandardPipes) {
-        for (number, pipe, end, flags) in [
-            (0, &pipes.input, PipeEnd::Read, libc::O_RDONLY),
-            (1, &pipes.output, PipeEnd::Write, libc::O_WRONLY),
-        ] {
-            let file = self.files.add(Object::Pipe(pipe.clone(), end), flags);
-            if let Some(old) = self.tasks[process].descriptors.set(number, file, false) {
+    /// Connects the standard input and output of a new process to pipes whose other ends the runner holds.
+    pub fn redirect(&mut self, process: ProcessId) -> [PipeId; 2] {
+        [
+            (0, libc::O_RDONLY, libc::O_WRONLY),
+            (1, libc::O_WRONLY, libc::O_RDONLY),
+        ]
+        .map(|(number, own, other)| {
+            let pipe = self.pipes.add(Pipe::new(None));
+            self.pipes[pipe].open(other);
+            let file = self.add_file(Object::Pipe(pipe), own);
+            if let Some(old) = self.tasks[process].descriptors.set(Fd(number), file, false) {
                 self.release(old);
             }
-        }
+            pipe
+        })
     }
 
-    fn load(&mut self, program: &Program) -> Result<(Memory, Registers), RunnerError> {
-        let mut random = [0; 16];
-        self.random.fill_bytes(&mut random);
-        let (space, registers) = self.platform.spawn(program, random)?;
-        Ok((Memory(space), registers))
+    pub fn clock(&self) -> &Clock {
+        self.hardware.platform.clock()
     }
 
     /// Returns the monotonic time.
     pub fn now(&self) -> u64 {
-        self.platform.clock().monotonic()
+        self.clock().monotonic()
+    }
+
+    /// Sets the clocks before the machine gets an input.
+    pub fn set_time(&mut self, monotonic: u64, wall: u64) {
+        self.clock().set(monotonic, wall);
+        self.net.now = self.now();
+        self.fs.disk.set_time(monotonic);
     }
 
     /// Returns a random number below `bound`.
@@ -144,9 +196,18 @@ impl Kernel {
         bytes
     }
 
-    /// Fails a request for which programs usually have a fallback.
-    fn refuse<T>(&mut self, request: String, error: Errno) -> Outcome<T> {
-        self.refusals.insert(error as i32, request);
+    fn memory_of(&self, process: ProcessId) -> Memory {
+        self.hardware.memory(self.tasks[process].space)
+    }
+
+    fn note_gap(&mut self, call: &Call, gap: Gap) {
+        self.gaps
+            .record(self.tasks[call.process].origin, gap, self.now());
+    }
+
+    /// Fails a request that Linux would serve, and for which programs usually have a fallback.
+    fn refuse<T>(&mut self, call: &Call, request: impl Into<String>, error: Errno) -> Outcome<T> {
+        self.note_gap(call, Gap::Refused(request.into(), error as i32));
         Err(error.into())
     }
 
@@ -154,28 +215,56 @@ impl Kernel {
         let segments = self.net.outgoing.drain(..);
         self.effects
             .extend(segments.map(|(to, segment)| Effect::Send(to, segment)));
-        let operations = self.fs.disk.outgoing.drain(..);
         self.effects
-            .extend(operations.map(|(id, op)| Effect::Disk(id, op)));
+            .extend(self.fs.disk.outgoing.drain(..).map(Effect::Disk));
+    }
+
+    /// Opens `object`. The caller gets the file's only reference.
+    fn add_file(&mut self, object: Object, flags: i32) -> OpenFileId {
+        let mut file = OpenFile::new(object, flags);
+        match file.object {
+            Object::Inode(inode) => {
+                self.fs.tree[inode].opens += 1;
+                file.seen_errors = self.fs.tree[inode].write_errors.reported;
+            }
+            Object::Pipe(pipe) => self.pipes[pipe].open(flags),
+            _ => {}
+        }
+        self.files.table.add(file)
     }
 
     /// Opens `object` under the caller's lowest free descriptor.
     fn open(&mut self, call: &Call, object: Object, flags: i32) -> Outcome {
-        if let Object::Inode(inode) = object {
-            self.fs.tree[inode].opens += 1;
-        }
-        let file = self.files.add(object, flags);
-        let descriptors = &mut self.tasks[call.process].descriptors;
-        let added = descriptors.add(0, file, flags & libc::O_CLOEXEC != 0);
-        Ok(added.inspect_err(|_| self.release(file))?)
+        let file = self.add_file(object, flags);
+        let descriptor = self.install(call, file, Fd(0), flags);
+        self.release(file);
+        descriptor
     }
 
-    /// Returns the file of `descriptor`, and keeps it open until the call ends.
-    fn pin(&mut self, call: &mut Call, descriptor: u64) -> Outcome<OpenFileId> {
+    /// Gives `file` the caller's first free descriptor from `lowest` on. Of `flags`, only `O_CLOEXEC` counts.
+    fn install(&mut self, call: &Call, file: OpenFileId, lowest: Fd, flags: i32) -> Outcome {
+        let process = &mut self.tasks[call.process];
+        let number = process.free_descriptor(lowest)?;
+        process
+            .descriptors
+            .set(number, file, flags & libc::O_CLOEXEC != 0);
+        self.files[file].references += 1;
+        Ok(number.0 as u64)
+    }
+
+    fn file_of(&self, call: &Call, descriptor: Fd) -> nix::Result<OpenFileId> {
+        self.tasks[call.process].descriptors.get(descriptor)
+    }
+
+    /// Returns the file of `descriptor` for I/O, and keeps it open until the call ends.
+    fn pin(&mut self, call: &mut Call, descriptor: Fd) -> Outcome<OpenFileId> {
         if let Some(file) = call.file {
             return Ok(file);
         }
-        let file = self.tasks[call.process].descriptors.get(descriptor)?;
+        let file = self.file_of(call, descriptor)?;
+        if self.files[file].has(libc::O_PATH) {
+            return Err(Errno::EBADF.into());
+        }
         self.files[file].references += 1;
         Ok(*call.file.insert(file))
     }
@@ -192,20 +281,31 @@ impl Kernel {
 
     /// Drops a reference to `file`. The last one closes its object.
     fn release(&mut self, file: OpenFileId) {
-        let Some(OpenFile { object, .. }) = self.files.release(file) else {
+        let Some(OpenFile { object, flags, .. }) = self.files.release(file) else {
             return;
         };
         self.scheduler.has_news = true;
         match object {
-            Object::Inode(id) => {
-                let inode = &mut self.fs.tree[id];
-                inode.locks.release(LockOwner::OpenFile(file));
-                inode.locks.release(LockOwner::Flock(file));
-                inode.opens -= 1;
-                self.fs.tree.free_if_unused(id);
+            Object::Inode(inode) => {
+                self.fs.tree[inode].locks.release(LockOwner::OpenFile(file));
+                self.fs.tree[inode].locks.release(LockOwner::Flock(file));
+                self.fs.release(inode);
             }
             Object::Socket(socket) => self.net.close(socket),
-            Object::Pipe(pipe, end) => pipe.borrow_mut().close(end),
+            Object::LocalSocket(socket) => {
+                for in_flight in self.local_sockets.close(socket) {
+                    self.release(in_flight);
+                }
+            }
+            Object::Pipe(pipe) => {
+                self.pipes[pipe].close(flags);
+                if self.pipes[pipe].ends == [0; 2]
+                    && let Some(inode) = self.pipes.remove(&pipe).and_then(|pipe| pipe.inode)
+                {
+                    self.fs.tree[inode].kind = Kind::Fifo(None);
+                    self.fs.release(inode);
+                }
+            }
             _ => {}
         }
     }

@@ -19,7 +19,9 @@
 //! | `server_file` | Parses and validates a server file. |
 //! | `server`, `replica` | Implement the adapter traits. |
 //! | `setup` | Runs programs outside a simulation: the setup commands, and a trial start. |
-//! | `admin` | Runs the operator's commands. |
+//! | `standalone` | Runs one program for `synod run`. |
+//! | `startup`, `admin` | Run the commands that form a cluster, and those of the operator. |
+//! | `blame` | Tells an exit that the emulated kernel may have caused from a bug. |
 //! | `clients` | Turn the simulator's operations into RESP, HTTP or JSON lines. |
 //! | `frames`, `server_log` | Carry segments between replicas, with the role that the sender has logged. |
 //! | `kernel` | The emulated kernel, as plain data. |
@@ -28,15 +30,20 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod admin;
+mod blame;
 mod clients;
 mod error;
 mod frames;
+#[doc(hidden)]
+pub mod internal;
 mod kernel;
 mod replica;
 mod server;
 mod server_file;
 mod server_log;
 mod setup;
+mod standalone;
+mod startup;
 #[cfg(test)]
 mod tests;
 mod trace;

@@ -1,23 +1,29 @@
 //! One boot of a replica: passes the simulator's inputs to a kernel, and its effects back.
 
+use std::collections::BTreeMap;
+
+use synod_adapter::internal::{DiskDetail, MemoryOp, OperatingSystem, Received};
 use synod_adapter::log_event::LogEvent;
 use synod_adapter::membership::{Deployment, OperatorCommand};
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
-use synod_adapter::{DiskOp, Input, Node, Now, Output, Process, Setup};
+use synod_adapter::{DiskOp, Input, Node, Now, OpId, Output, Process, Setup};
 
 use crate::admin::AdminCommands;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
 use crate::frames;
-use crate::kernel::fs::mount;
+use crate::kernel::fs::disk::DiskRequest;
+use crate::kernel::fs::{DATA, mount};
 use crate::kernel::memory::{MILLISECOND, SECOND};
+use crate::kernel::net::sessions;
 use crate::kernel::platform::Program;
-use crate::kernel::tasks::ProcessId;
+use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
 use crate::server::Definition;
 use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
-use crate::{setup, trial};
+use crate::startup::Startup;
+use crate::{blame, setup, trial};
 
 /// The monotonic clock when a server starts. Programs subtract timeouts from it.
 pub(crate) const UPTIME: u64 = 3600 * SECOND;
@@ -26,7 +32,7 @@ pub(crate) const EPOCH: u64 = 1_704_067_200 * SECOND;
 
 /// The server's wall clock at that time. It is noon, so that a clock jump leaves the date in a log line,
 /// and thereby a failure's fingerprint, unchanged.
-const SERVER_EPOCH: u64 = EPOCH + 12 * 3600 * SECOND;
+pub(crate) const SERVER_EPOCH: u64 = EPOCH + 12 * 3600 * SECOND;
 
 /// A server starts at a random time up to this long after its boot. Replicas that boot together would
 /// otherwise seed their RNGs with equal times, and split every vote.
@@ -80,6 +86,7 @@ impl Process for Replica {
             .deadline
             .into_iter()
             .chain(machine.commands.deadline())
+            .chain(machine.startup.as_ref().and_then(Startup::deadline))
             .min()?;
         Some((deadline - UPTIME).div_ceil(machine.clock_speed))
     }
@@ -110,6 +117,46 @@ impl Process for Replica {
     fn fork(&self) -> Option<Box<dyn Process>> {
         None
     }
+
+    fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {
+        if let Some(machine) = &mut self.machine {
+            into.append(&mut machine.stores);
+        }
+    }
+
+    fn operating_system(&mut self) -> Option<&mut dyn OperatingSystem> {
+        Some(self)
+    }
+}
+
+impl OperatingSystem for Replica {
+    fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail> {
+        self.machine.as_mut()?.disk_details.remove(&op)
+    }
+
+    fn received_from(&self, peer: Node) -> Option<Received> {
+        sessions::received_from(&self.machine.as_ref()?.kernel.net, peer)
+    }
+
+    fn on_peer_power_loss(&mut self, peer: Node, received: Received) {
+        if let Some(machine) = &mut self.machine {
+            sessions::on_power_loss(&mut machine.kernel.net, peer, received);
+        }
+    }
+
+    fn begin_startup(&mut self) {
+        if let Some(machine) = &mut self.machine {
+            let replica = self.server.placeholders(&self.installed, self.node);
+            machine.startup = Startup::new(self.server.file, &replica, machine.kernel.now());
+        }
+    }
+
+    fn is_starting(&self) -> bool {
+        self.machine
+            .iter()
+            .flat_map(|machine| &machine.startup)
+            .any(|startup| !startup.is_done())
+    }
 }
 
 struct Machine {
@@ -121,6 +168,10 @@ struct Machine {
     process: Option<ProcessId>,
     clients: Frontend,
     commands: AdminCommands,
+    startup: Option<Startup>,
+    /// The stores and the details that accompany the outputs of the last step.
+    stores: Vec<MemoryOp>,
+    disk_details: BTreeMap<OpId, DiskDetail>,
     log: ServerLog,
     client_log: ServerLog,
     role: Role,
@@ -148,6 +199,9 @@ impl Machine {
             process: None,
             clients: Frontend::new(&server.file.client, &placeholders)?,
             commands: AdminCommands::default(),
+            startup: None,
+            stores: Vec::new(),
+            disk_details: BTreeMap::new(),
             log: ServerLog::default(),
             client_log: ServerLog::default(),
             role: Role::Follower,
@@ -169,17 +223,18 @@ impl Machine {
         let monotonic = UPTIME + now.mono * self.clock_speed;
         let since_epoch =
             (now.wall.wrapping_sub(EPOCH) as i64).saturating_mul(self.clock_speed as i64);
-        kernel
-            .platform
-            .clock()
-            .set(monotonic, SERVER_EPOCH.saturating_add_signed(since_epoch));
-        kernel.fs.disk.set_time(monotonic);
+        kernel.set_time(monotonic, SERVER_EPOCH.saturating_add_signed(since_epoch));
         match input {
-            Input::Message { bytes, .. } => self.clients.on_message(kernel, bytes),
-            Input::Request { from, bytes } => self.clients.on_request(kernel, from, bytes, out)?,
-            Input::Connected { peer, .. } => kernel.net.on_session_opened(peer),
-            Input::Disconnected { peer, .. } => kernel.net.on_session_closed(peer),
-            Input::Disk { op, result } => kernel.fs.disk.complete(op, result),
+            Input::Message { from, bytes } => {
+                sessions::on_message(&mut kernel.net, from);
+                self.clients.on_message(kernel, bytes);
+            }
+            Input::Request { from, bytes } => self.clients.on_request(kernel, from, bytes, out),
+            Input::Connected { peer, session } => {
+                sessions::on_opened(&mut kernel.net, peer, session)
+            }
+            Input::Disconnected { peer, .. } => sessions::on_closed(&mut kernel.net, peer),
+            Input::Disk { op, result } => kernel.fs.complete(op, result),
             Input::Snapshot => {
                 self.commands
                     .start(kernel, replica, (AdminCommand::Snapshot, None), out)?
@@ -203,14 +258,21 @@ impl Machine {
             self.deadline = Some(self.starts_at);
             return Ok(());
         }
-        if self.process.is_none() && mount::mount(&mut kernel.fs) {
+        if self.process.is_none() && mount::mount(&mut kernel.fs, DATA) {
             self.process = Some(self.clients.start_server(kernel, &self.program)?);
         }
         loop {
             self.deadline = scheduler::run(&mut self.kernel, monotonic)?;
             self.pass_on_effects(now, out);
-            let has_ended = self.commands.collect(&mut self.kernel, out)?;
-            if !self.clients.collect(&mut self.kernel, self.role, out) && !has_ended {
+            let kernel = &mut self.kernel;
+            let has_news = self.commands.collect(kernel, out)
+                | self.clients.collect(kernel, self.role, out)
+                | self.clients.start_program(kernel)?
+                | self
+                    .startup
+                    .as_mut()
+                    .map_or(Ok(false), |startup| startup.advance(kernel, &replica, out))?;
+            if !has_news {
                 break;
             }
         }
@@ -220,22 +282,56 @@ impl Machine {
         {
             out.push(Output::Ready);
         }
-        if let Some(exit) = self.process.and_then(|it| self.kernel.tasks.exit_of(it)) {
-            out.extend(self.log.push(b"\n").into_iter().map(Output::Note));
-            self.log.check_refusals(&self.kernel)?;
-            out.push(Output::Halt {
-                reason: format!("the server {exit}: {}", self.log.cause()),
-                damaged: false,
-            });
-            return Ok(());
+        if let Some(process) = self.process
+            && let Some(exit) = self.kernel.tasks.exit_of(process)
+        {
+            return self.report_exit(process, exit, out);
         }
         self.clients.check_program(&self.kernel, &self.client_log)
+    }
+
+    /// Halts the replica, unless the emulated kernel may have caused the server's exit.
+    fn report_exit(
+        &mut self,
+        process: ProcessId,
+        exit: Exit,
+        out: &mut Vec<Output>,
+    ) -> Result<(), RunnerError> {
+        out.extend(self.log.push(b"\n").into_iter().map(Output::Note));
+        let (kernel, log) = (&self.kernel, &self.log);
+        if let Some(gap) =
+            blame::suspects(kernel, process).find(|gap| !self.server.harmless_gaps().contains(gap))
+        {
+            return Err(RunnerError::Refused {
+                gap: gap.clone(),
+                log: blame::report(kernel, process, log),
+            });
+        }
+        out.extend(
+            blame::evidence(kernel, process, log)
+                .iter()
+                .map(|line| Output::Note(format!("(synod) {line}"))),
+        );
+        out.push(Output::Halt {
+            reason: format!("the server {exit}: {}", log.cause()),
+            damaged: false,
+        });
+        Ok(())
     }
 
     fn pass_on_effects(&mut self, now: Now, out: &mut Vec<Output>) {
         for effect in self.kernel.effects.drain(..) {
             match effect {
-                Effect::Disk(op, what) => {
+                Effect::Store(store) => {
+                    trial::note(|it| it.has_written = true);
+                    self.stores.push(store);
+                }
+                Effect::Disk(DiskRequest {
+                    id: op,
+                    op: what,
+                    detail,
+                }) => {
+                    self.disk_details.extend(detail.map(|detail| (op, detail)));
                     trial::note(|it| it.has_written |= matches!(what, DiskOp::Write { .. }));
                     out.push(Output::Disk { op, what });
                 }
@@ -243,7 +339,7 @@ impl Machine {
                     to,
                     bytes: frames::encode(&segment, self.role),
                 }),
-                Effect::Log(process, bytes) if self.clients.is_program(process) => {
+                Effect::Log(process, _, bytes) if self.clients.is_program(process) => {
                     let lines = self.client_log.push(&bytes);
                     out.extend(
                         lines
@@ -251,8 +347,14 @@ impl Machine {
                             .map(|it| Output::Note(format!("(client) {it}"))),
                     );
                 }
-                Effect::Log(process, bytes) if self.commands.on_output(process, &bytes, out) => {}
-                Effect::Log(_, bytes) => {
+                Effect::Log(process, _, bytes) if self.commands.on_output(process, &bytes, out) => {
+                }
+                Effect::Log(process, _, bytes)
+                    if self
+                        .startup
+                        .as_mut()
+                        .is_some_and(|it| it.on_output(process, &bytes, out)) => {}
+                Effect::Log(_, _, bytes) => {
                     for line in self.log.push(&bytes) {
                         let (patterns, time) = (
                             self.server.file.leader.as_ref(),

@@ -2,13 +2,14 @@
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
 
 use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::internal::Platform;
 use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::MISUSE_PREFIX;
@@ -23,6 +24,7 @@ use synod_scenario::internal::warning;
 use synod_scenario::problem::{LoadError, Source};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use crate::blame::HarmlessGaps;
 use crate::error::RunnerError;
 use crate::frames::{FrameReader, role_of_sender};
 use crate::kernel::fs::mount;
@@ -30,6 +32,7 @@ use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, FaultClass, ServerFile, WireProtocol};
 use crate::server_log::Role;
+use crate::trace::cpu;
 use crate::{clients, setup, transcript, trial};
 
 /// The reason why a server cannot be tested.
@@ -70,7 +73,7 @@ pub(crate) struct Definition {
     /// A program of the old version that is not installed.
     missing_old_program: Option<String>,
     binary_hash: String,
-    cpu_model: String,
+    harmless_gaps: OnceLock<HarmlessGaps>,
     identity: u64,
     /// The first reason for which a run was given up.
     error: Mutex<Option<String>>,
@@ -85,22 +88,6 @@ fn unrunnable(file: &ServerFile, reason: impl ToString) -> ServerError {
 
 fn founded_by_all(setup: &Setup) -> Deployment {
     Deployment::new((0..setup.replicas).map(Node).collect(), NEW_VERSION)
-}
-
-fn cpu_model() -> String {
-    let info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let field = |name: &str| {
-        let mut fields = info.lines().filter_map(|line| line.split_once(':'));
-        fields
-            .find(|(key, _)| key.trim() == name)
-            .map_or("unknown", |(_, value)| value.trim())
-    };
-    format!(
-        "{} (family {}, model {})",
-        field("model name"),
-        field("cpu family"),
-        field("model")
-    )
 }
 
 /// Hashes the server's program, the further `programs`, and the files among its arguments, such as a script.
@@ -151,6 +138,24 @@ impl Definition {
         Placeholders::new(self.file, &self.folder, installed, node)
     }
 
+    fn versions(&self) -> RangeInclusive<u32> {
+        let has_old = !self.file.upgrade.is_empty() && self.missing_old_program.is_none();
+        (if has_old { OLD_VERSION } else { NEW_VERSION })..=NEW_VERSION
+    }
+
+    fn try_starts(&self) -> Result<HarmlessGaps, RunnerError> {
+        let mut gaps = HarmlessGaps::default();
+        self.versions()
+            .try_for_each(|version| setup::check_start(self, version, &mut gaps))?;
+        Ok(gaps)
+    }
+
+    /// Returns the gaps that the server outlives in a trial start, which does not depend on the seed.
+    pub fn harmless_gaps(&self) -> &HarmlessGaps {
+        self.harmless_gaps
+            .get_or_init(|| self.try_starts().unwrap_or_default())
+    }
+
     /// Ends the run, and records that its verdict must not count.
     pub fn give_up(&self, error: &RunnerError) -> ! {
         let message = unrunnable(self.file, error).to_string();
@@ -196,12 +201,11 @@ impl Server {
         let old_hash = (missing.is_none() && !file.upgrade.is_empty())
             .then(|| hash_programs(&old))
             .transpose()?;
-        let cpu_model = cpu_model();
         let inputs = [
             text,
             &binary_hash,
             &old_hash.unwrap_or_default(),
-            &cpu_model,
+            cpu::model(),
         ]
         .concat();
         let options = file.options.iter().map(|(name, values)| SubjectOption {
@@ -228,7 +232,7 @@ impl Server {
                 .transpose()?,
             missing_old_program,
             binary_hash,
-            cpu_model,
+            harmless_gaps: OnceLock::new(),
             identity: xxh3_64(inputs.as_bytes()),
             error: Mutex::default(),
         }))))
@@ -245,8 +249,9 @@ impl Server {
     /// # Errors
     /// Fails if a setup command fails, or if the server ends or does not listen for clients.
     pub fn check_start(&self) -> Result<(), ServerError> {
-        self.versions()
-            .try_for_each(|it| setup::check_start(self.0, it))
+        self.0
+            .try_starts()
+            .map(drop)
             .map_err(|error| unrunnable(self.0.file, error))
     }
 
@@ -266,14 +271,14 @@ impl NativeServer for Definition {
         [
             ("server", &self.path),
             ("binary", &self.binary_hash),
-            ("cpu", &self.cpu_model),
+            ("cpu", cpu::model()),
         ]
     }
 
     fn features(&self) -> Features {
         Features {
             replaces: self.file.operator.replace.is_some(),
-            needs_warm_up: self.file.warm_up,
+            needs_warm_up: self.file.warm_up && self.file.ready.is_none(),
             has_locks: self.file.client.lock.is_some(),
             refuses_old_copies: self.file.refuses_old_copies,
         }
@@ -289,6 +294,10 @@ impl NativeServer for Definition {
 
     fn real_name(&self, name: FileName) -> Option<String> {
         mount::real_name(name)
+    }
+
+    fn link_target(&self, name: FileName) -> Option<String> {
+        mount::link_target(name)
     }
 
     fn class_of(&self, fault: &str) -> Option<String> {
@@ -402,8 +411,7 @@ impl Subject for Server {
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
-        let has_old = !self.0.file.upgrade.is_empty() && self.0.missing_old_program.is_none();
-        (if has_old { OLD_VERSION } else { NEW_VERSION })..=NEW_VERSION
+        self.0.versions()
     }
 
     fn settings(&self) -> &'static [SubjectOption] {
@@ -422,6 +430,13 @@ impl Subject for Server {
         match *self.0.file.client.protocol {
             WireProtocol::Maelstrom => Links::Datagrams,
             _ => Links::Sessions,
+        }
+    }
+
+    fn declared_platform(&self) -> Platform {
+        Platform {
+            has_page_cache: true,
+            has_startup: self.0.file.bootstrap.is_some() || self.0.file.ready.is_some(),
         }
     }
 
@@ -450,12 +465,7 @@ impl Subject for Server {
     }
 
     fn patience(&self) -> u32 {
-        self.0
-            .file
-            .timeout_multiplier
-            .as_deref()
-            .copied()
-            .unwrap_or(1)
+        self.0.file.timeout_multiplier()
     }
 
     fn tolerates(&self, fault: &str) -> bool {

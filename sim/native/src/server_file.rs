@@ -174,6 +174,12 @@ pub(crate) struct ServerFile {
     /// its replicas, because it hides the bugs of a first start.
     #[serde(default)]
     pub warm_up: bool,
+    /// A command that forms a new cluster, such as MongoDB's `replSetInitiate`. It runs on the first replica's
+    /// machine once the replicas are up, and is repeated until it exits with status 0. A scenario starts after that.
+    pub bootstrap: Option<Template>,
+    /// A command that exits with status 0 once a replica of a new cluster is ready. It is repeated on each
+    /// replica's machine until it does. A scenario starts after that, so faults miss the first start.
+    pub ready: Option<Template>,
     /// The server's admin commands.
     #[serde(default)]
     pub operator: OperatorCommands,
@@ -184,6 +190,10 @@ pub(crate) struct ServerFile {
 }
 
 impl ServerFile {
+    pub fn timeout_multiplier(&self) -> u32 {
+        self.timeout_multiplier.as_deref().copied().unwrap_or(1)
+    }
+
     pub fn has_one_leader_per_term(&self) -> bool {
         self.leader
             .as_ref()
@@ -198,6 +208,8 @@ impl ServerFile {
             .chain(&self.programs)
             .chain(&self.init)
             .chain(&self.setup)
+            .chain(&self.bootstrap)
+            .chain(&self.ready)
             .chain(of_clients)
             .chain(self.operator.all())
     }

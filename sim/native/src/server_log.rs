@@ -1,12 +1,11 @@
 //! Splits a server's output into lines, and follows the role that they show.
 
 use std::collections::VecDeque;
+use std::sync::LazyLock;
 
-use nix::errno::Errno;
+use regex_lite::Regex;
 use synod_adapter::fact::ROUNDS_PER_ERA;
 
-use crate::error::RunnerError;
-use crate::kernel::Kernel;
 use crate::server_file::{LeaderPatterns, Pattern};
 
 /// The rest of a longer line is dropped.
@@ -14,6 +13,12 @@ const LINE_MAX: usize = 1000;
 /// Enough for a stack trace to leave the line that precedes it.
 const RECENT_LINES: usize = 400;
 const TAIL_LINES: usize = 12;
+
+/// Matches the usual marks of an error: a word, a level in JSON, or glog's prefix.
+static ERROR: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#"(?i:\b(err|error|fatal|panic|crit|critical)\b)|:"[EF]"|^[EF]\d{4} "#)
+        .expect("the pattern is valid")
+});
 
 /// A replica's role, with its term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -127,30 +132,19 @@ impl ServerLog {
         format!("    {}", lines.join("\n    "))
     }
 
-    /// Fails if the program's last lines have the error with which `kernel` has refused a request.
-    pub fn check_refusals(&self, kernel: &Kernel) -> Result<(), RunnerError> {
-        let last_lines = self
-            .recent
-            .iter()
-            .take(self.cause_index() + 1)
-            .rev()
-            .take(3);
-        let text = String::from_iter(last_lines.map(|it| it.to_lowercase()));
-        let is_named = |error: i32| {
-            let description = std::io::Error::from_raw_os_error(error).to_string();
-            let names = [
-                description.split(" (").next().unwrap_or_default(),
-                &format!("{:?}", Errno::from_raw(error)),
-            ];
-            names.iter().any(|name| text.contains(&name.to_lowercase()))
+    /// Returns the last line that looks like an error, unless that is the [cause](Self::cause).
+    pub fn earlier_error(&self) -> Option<&str> {
+        let lines = self.recent.iter().take(self.cause_index() + 1);
+        // A message of several lines can end with one that has only the prefix.
+        let has_message = |line: &str| {
+            ERROR
+                .find(line)
+                .is_some_and(|mark| line[mark.end()..].contains(char::is_alphabetic))
         };
-        match kernel.refusals.iter().find(|(error, _)| is_named(**error)) {
-            Some((_, refused)) => Err(RunnerError::Refused {
-                refused: refused.clone(),
-                log: self.excerpt(),
-            }),
-            None => Ok(()),
-        }
+        lines
+            .map(String::as_str)
+            .rfind(|line| has_message(line))
+            .filter(|line| *line != self.cause())
     }
 }
 

@@ -7,13 +7,16 @@ use synod_adapter::membership::Deployment;
 use synod_adapter::process::{CLUSTER_ID, ProbeLevel};
 use synod_adapter::{EngineSettings, FileName, Node, Setup, Span};
 
+use crate::blame::{self, HarmlessGaps};
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
-use crate::kernel::fs::tree::{Inode, Tree};
-use crate::kernel::fs::{FileSystem, mount};
+use crate::kernel::fs::inode::Inode;
+use crate::kernel::fs::tree::Tree;
+use crate::kernel::fs::{DATA, layout, mount};
+use crate::kernel::hardware::Hardware;
 use crate::kernel::memory::SECOND;
 use crate::kernel::net::Network;
-use crate::kernel::platform::{Clock, Platform, Program};
+use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
 use crate::replica::{EPOCH, UPTIME};
@@ -23,8 +26,10 @@ use crate::server_file::{ServerFile, Template};
 use crate::server_log::{Role, ServerLog};
 use crate::trace::TracedPlatform;
 
-/// The simulated seconds for which a program may run here.
-const SECONDS_MAX: u64 = 30;
+/// The simulated seconds for which a program may wait here, before `timeout-multiplier`. Its work does not count.
+const WAITING_SECONDS_MAX: u64 = 300;
+/// The same for a server, from its first socket to the one for clients.
+const LISTENING_SECONDS_MAX: u64 = 30;
 const CACHED_MAX: usize = 64;
 
 /// The files of a replica before its first boot.
@@ -75,14 +80,15 @@ pub(crate) fn new_kernel(
     tree: Tree,
     entropy: [u8; 32],
 ) -> Result<Kernel, RunnerError> {
-    let platform = Box::new(TracedPlatform::new(server.spin_limit)?);
-    set_time(platform.clock(), UPTIME);
-    Ok(Kernel::new(
-        platform,
-        FileSystem::new(tree),
+    let hardware = Hardware::new(TracedPlatform::new(server.spin_limit)?);
+    let mut kernel = Kernel::new(
+        hardware,
+        tree,
         Network::new(replica.node, replica.setup.replicas),
         entropy,
-    ))
+    );
+    set_time(&mut kernel, UPTIME);
+    Ok(kernel)
 }
 
 /// Returns the files that the setup of `replica` leaves. They do not depend on the seed.
@@ -157,37 +163,50 @@ impl Recipe {
             ..*replica
         };
         let mut tree = run_all(
-            new_kernel(server, &first, Tree::default(), [0; 32])?,
+            server.file,
+            new_kernel(server, &first, layout::new_tree(), [0; 32])?,
             &self.init,
         )?;
         for [path, text] in &self.files {
-            tree.put(path, Inode::file(text.clone().into_bytes()));
+            tree.put(path, Inode::file(text));
         }
         let mut entropy = [self.node.0 + 1; 32];
         entropy[0] ^= self.joining as u8;
-        run_all(new_kernel(server, replica, tree, entropy)?, &self.setup)
+        run_all(
+            server.file,
+            new_kernel(server, replica, tree, entropy)?,
+            &self.setup,
+        )
     }
 }
 
-fn run_all(mut kernel: Kernel, programs: &[Program]) -> Result<Tree, RunnerError> {
+fn run_all(
+    file: &ServerFile,
+    mut kernel: Kernel,
+    programs: &[Program],
+) -> Result<Tree, RunnerError> {
+    let seconds = WAITING_SECONDS_MAX * u64::from(file.timeout_multiplier());
     for program in programs {
-        let process = kernel.start(program)?;
-        match run(&mut kernel, process, |_| false)? {
-            (Some(Exit::Status(0)), _) => {}
-            (Some(exit), log) => return Err(failure(&kernel, program, exit.to_string(), &log)),
-            (None, log) => {
-                let outcome = format!(
-                    "did not end within {SECONDS_MAX} simulated seconds; no server runs during the setup"
-                );
-                return Err(failure(&kernel, program, outcome, &log));
-            }
-        }
+        let (process, mut log) = (kernel.start(program, DATA)?, ServerLog::default());
+        let outcome = match run(&mut kernel, process, seconds, &mut log, |_| false)? {
+            Some(Exit::Status(0)) => continue,
+            Some(exit) => exit.to_string(),
+            None => format!(
+                "did not end within {seconds} simulated seconds; no server runs during the setup, unlike in `bootstrap`"
+            ),
+        };
+        return Err(failure(&kernel, (program, process), outcome, log));
     }
-    Ok(kernel.fs.tree)
+    Ok(kernel.fs.into_tree()?)
 }
 
-/// Checks that the first replica of the smallest cluster starts, and listens for clients.
-pub(crate) fn check_start(server: &Definition, version: u32) -> Result<(), RunnerError> {
+/// Checks that the first replica of the smallest cluster starts, and listens for clients. Adds the gaps
+/// that it has outlived to `harmless`.
+pub(crate) fn check_start(
+    server: &Definition,
+    version: u32,
+    harmless: &mut HarmlessGaps,
+) -> Result<(), RunnerError> {
     let (mut trial, port) = (trial_setup(server.file), server.file.client.port());
     (trial.1.version, trial.1.first_version) = (version, version);
     let (replica, setup) = (server.placeholders(&trial, Node(0)), &trial.0);
@@ -204,9 +223,17 @@ pub(crate) fn check_start(server: &Definition, version: u32) -> Result<(), Runne
         clients.collect(kernel, Role::Follower, &mut Vec::new());
         port.map_or(clients.is_ready(kernel), |it| kernel.net.listens_on(it))
     };
+    let [waiting, listening] = [WAITING_SECONDS_MAX, LISTENING_SECONDS_MAX]
+        .map(|seconds| seconds * u64::from(server.file.timeout_multiplier()));
+    let mut log = ServerLog::default();
+    run(&mut kernel, process, waiting, &mut log, |kernel| {
+        is_up(kernel) || kernel.net.is_used
+    })?;
+    run(&mut kernel, process, listening, &mut log, &mut is_up)?;
     // A server can also fail just after it has started to listen.
-    let (exit, log) = run(&mut kernel, process, |kernel| {
-        is_up(kernel) && kernel.now() > UPTIME + SECOND
+    let exit = run(&mut kernel, process, 1, &mut log, |kernel| {
+        is_up(kernel);
+        false
     })?;
     let outcome = match exit {
         Some(exit @ Exit::Status(0)) => format!("{exit}, but a server must stay in the foreground"),
@@ -215,60 +242,71 @@ pub(crate) fn check_start(server: &Definition, version: u32) -> Result<(), Runne
         }
         Some(exit) => exit.to_string(),
         // The server may be waiting for its peers.
-        None if is_up(&mut kernel) || setup.replicas > 1 && kernel.net.is_used => return Ok(()),
+        None if is_up(&mut kernel) || setup.replicas > 1 && kernel.net.is_used => {
+            harmless.add(&kernel, process);
+            return Ok(());
+        }
         None if port.is_none() => {
             "neither opens a socket nor answers Maelstrom's `init`".to_owned()
         }
         None => {
             let port = port.unwrap_or_default();
-            let ports = Vec::from_iter(kernel.net.listeners().map(|it| it.port()));
+            let ports = kernel.net.ports();
+            let seconds = if kernel.net.is_used {
+                listening
+            } else {
+                waiting
+            };
             format!(
-                "does not listen on `client.port` {port} after {SECONDS_MAX} simulated seconds; its ports are {ports:?}"
+                "does not listen on `client.port` {port} after {seconds} simulated seconds; its ports are {ports:?}"
             )
         }
     };
-    Err(failure(&kernel, &program, outcome, &log))
+    Err(failure(&kernel, (&program, process), outcome, log))
 }
 
-/// Runs `process` until it ends, its time is up, or the kernel `is_done`.
+/// Runs `process` until it ends, has waited for `seconds`, or the kernel `is_done`.
 fn run(
     kernel: &mut Kernel,
     process: ProcessId,
+    seconds: u64,
+    log: &mut ServerLog,
     mut is_done: impl FnMut(&mut Kernel) -> bool,
-) -> Result<(Option<Exit>, ServerLog), RunnerError> {
-    let end = kernel.now() + SECONDS_MAX * SECOND;
-    let mut log = ServerLog::default();
+) -> Result<Option<Exit>, RunnerError> {
+    let mut end = kernel.now() + seconds * SECOND;
     loop {
-        let deadline = scheduler::run(kernel, kernel.now())?;
+        let start = kernel.now();
+        let deadline = scheduler::run(kernel, start)?;
+        if kernel.scheduler.is_working() {
+            end += kernel.now() - start;
+        }
         for effect in kernel.effects.drain(..) {
-            if let Effect::Log(_, bytes) = effect {
+            if let Effect::Log(_, _, bytes) = effect {
                 log.push(&bytes);
             }
         }
         match (kernel.tasks.exit_of(process), deadline) {
-            (None, Some(time)) if time < end && !is_done(kernel) => {
-                set_time(kernel.platform.clock(), time)
-            }
-            (exit, _) => {
-                log.push(b"\n");
-                return Ok((exit, log));
-            }
+            (None, Some(time)) if time < end && !is_done(kernel) => set_time(kernel, time),
+            (exit, _) => return Ok(exit),
         }
     }
 }
 
 /// Sets a wall time before the start of a run, so that the files are older.
-fn set_time(clock: &Clock, monotonic: u64) {
-    clock.set(monotonic, EPOCH - 2 * UPTIME + monotonic);
+fn set_time(kernel: &mut Kernel, monotonic: u64) {
+    kernel.set_time(monotonic, EPOCH - 2 * UPTIME + monotonic);
 }
 
-fn failure(kernel: &Kernel, program: &Program, outcome: String, log: &ServerLog) -> RunnerError {
-    let command = program.arguments.join(" ");
-    log.check_refusals(kernel)
-        .err()
-        .unwrap_or(RunnerError::Command {
-            command,
-            outcome,
-            log: log.excerpt(),
-        })
+fn failure(
+    kernel: &Kernel,
+    (program, process): (&Program, ProcessId),
+    outcome: String,
+    mut log: ServerLog,
+) -> RunnerError {
+    log.push(b"\n");
+    RunnerError::Command {
+        command: program.arguments.join(" "),
+        outcome,
+        log: blame::report(kernel, process, &log),
+    }
 }

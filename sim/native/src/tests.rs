@@ -7,6 +7,9 @@
 )]
 
 mod call_sequences;
+mod ext4;
+mod interfaces;
+mod manual;
 mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,24 +17,27 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
-use synod_adapter::Node;
-use synod_core::world::disk::{DeviceOutcome, Disk};
+use synod_adapter::Disks;
+use synod_core::internal::LinuxDisk;
 use synod_scenario::choices::{FaultSite, SeededSource};
 use synod_scenario::fault::UnsyncedSurvival;
 
-use crate::error::RunnerError;
-use crate::kernel::fs::tree::Tree;
-use crate::kernel::fs::{FileSystem, mount};
-use crate::kernel::net::Network;
+use crate::kernel::fs::DATA;
 use crate::kernel::platform::Program;
-use crate::kernel::tasks::Exit;
-use crate::kernel::{Effect, Kernel, scheduler};
-use crate::replica::{EPOCH, UPTIME};
-use crate::trace::TracedPlatform;
+use crate::standalone::{Ending, Standalone, Streams};
+use crate::trace::cpu;
 use crate::transcript;
 
-fn empty_disk() -> Disk {
-    Disk::formatted(&[], 1 << 30)
+fn empty_disk() -> LinuxDisk {
+    LinuxDisk::new(Disks::ANY)
+}
+
+fn lose_power(disk: &mut LinuxDisk) {
+    disk.0.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut SeededSource::new(0),
+        FaultSite::no_fault(0),
+    );
 }
 
 /// Returns this test program, set to run one of [`programs`].
@@ -60,50 +66,42 @@ fn shell(script: &str) -> Program {
     }
 }
 
-/// Boots from `disk`, and returns the exit and the output of `program`.
-fn boot(disk: &mut Disk, seed: u8, program: &Program) -> Result<(Exit, String), RunnerError> {
-    let platform = Box::new(TracedPlatform::new(Duration::from_secs(1))?);
-    let mut kernel = Kernel::new(
-        platform,
-        FileSystem::new(Tree::default()),
-        Network::new(Node(0), 1),
-        [seed; 32],
+/// Returns a Perl program in which `show` prints a result.
+fn perl(script: &str) -> Program {
+    let mut program = shell(r#"exec perl -e '$| = 1; sub show { print "> @_\n" }' -e "$0""#);
+    program.arguments.push(script.to_owned());
+    program
+}
+
+/// Boots from `disk`, and returns the end and the output of `program`.
+fn boot(disk: &mut LinuxDisk, seed: u64, program: &Program) -> (Ending, String) {
+    let machine = Standalone {
+        command: program.arguments.iter().map(Into::into).collect(),
+        environment: program
+            .environment
+            .iter()
+            .map(|(name, value)| (name.into(), value.into()))
+            .collect(),
+        folder: DATA.into(),
+        seed,
+        spin_limit: Duration::from_secs(1),
+        time_limit: None,
+    };
+    let (mut output, mut errors) = (Vec::new(), Vec::new());
+    let (ending, _) = machine.run(
+        disk,
+        Streams(Box::new(std::io::empty()), &mut output, &mut errors),
     );
-    let (mut process, mut output, mut now) = (None, Vec::new(), UPTIME);
-    loop {
-        kernel.platform.clock().set(now, EPOCH + now);
-        if process.is_none() && mount::mount(&mut kernel.fs) {
-            process = Some(kernel.start(program)?);
-        }
-        let mut deadline = scheduler::run(&mut kernel, now)?;
-        for effect in kernel.effects.drain(..) {
-            match effect {
-                Effect::Log(_, bytes) => output.extend(bytes),
-                Effect::Send(..) => unreachable!("the machine has no peers"),
-                Effect::Disk(id, op) => {
-                    let ticket = disk.submit(op);
-                    let done = disk.complete(
-                        ticket,
-                        DeviceOutcome::Ok,
-                        &mut SeededSource::new(0),
-                        FaultSite::no_fault(0),
-                    );
-                    kernel.fs.disk.complete(id, done.result);
-                    deadline = Some(now + 50_000);
-                }
-            }
-        }
-        if let Some(exit) = process.and_then(|it| kernel.tasks.exit_of(it)) {
-            return Ok((exit, String::from_utf8(output).unwrap()));
-        }
-        now = deadline.unwrap_or_else(|| panic!("deadlock after: {}", output.escape_ascii()));
-    }
+    (
+        ending,
+        String::from_utf8([output, errors].concat()).unwrap(),
+    )
 }
 
 #[track_caller]
-fn output_on(disk: &mut Disk, seed: u8, program: &Program) -> String {
-    let (exit, output) = boot(disk, seed, program).unwrap();
-    assert_eq!(exit, Exit::Status(0), "{output}");
+fn output_on(disk: &mut LinuxDisk, seed: u64, program: &Program) -> String {
+    let (ending, output) = boot(disk, seed, program);
+    assert_eq!(ending, Ending::Exited(0), "{output}");
     output
 }
 
@@ -169,22 +167,81 @@ fn blocking_calls_give_the_results_of_linux() {
 }
 
 #[test]
-fn a_null_path_is_a_bad_address() {
-    assert_same_as_linux(&shell(
-        r#"perl -e '$b = " " x 256; print "> ", syscall(262, 0, 0, $b, 0), " $!\n"'"#,
-    ));
+fn the_cpu_is_fixed_or_its_difference_is_named() {
+    let seen = results(&output_on(&mut empty_disk(), 0, &program("cpu")));
+    match cpu::caveat() {
+        None => assert_eq!(seen, ["avx2: true, rdrand: false, rdseed: false"]),
+        Some(_) => assert_eq!(seen, results_on_linux(&program("cpu"))),
+    }
 }
 
 #[test]
-fn processes_and_signals_behave_as_on_linux() {
-    assert_same_as_linux(&shell(
-        r#"trap 'echo "> caught"' USR1; kill -USR1 $$
-           echo "> $(yes | head -n 50000 | wc -c)"
-           sleep 100 & kill $!; wait $!; echo "> $?"
-           (exit 3); echo "> $?"
-           /no/such/program; echo "> $?"
-           sh -c 'kill -SEGV $$'; echo "> $?""#,
+fn work_takes_little_simulated_time_but_polling_lets_it_pass() {
+    let script = "$start = time; getppid for 1..50000; show time - $start; 1 until time > $start; show 'late'";
+    assert_eq!(
+        results(&output_on(&mut empty_disk(), 0, &perl(script))),
+        ["0", "late"]
+    );
+}
+
+#[test]
+fn a_spin_is_preempted_at_the_same_point_in_every_run() {
+    let mut run = || {
+        assert_eq!(
+            results(&output_on(&mut empty_disk(), 0, &program("spin"))),
+            ["released"]
+        )
+    };
+    assert_eq!(transcript::first_difference(&mut run), None);
+}
+
+#[test]
+fn a_directory_is_not_sorted() {
+    let mut names = results(&output_on(
+        &mut empty_disk(),
+        0,
+        &shell("touch a b c d e f; ls -U | sed 's/^/> /'"),
     ));
+    assert!(!names.is_sorted());
+    names.sort();
+    assert_eq!(names.concat(), "abcdef");
+}
+
+#[test]
+fn links_survive_a_power_loss_after_sync() {
+    let mut disk = empty_disk();
+    output_on(
+        &mut disk,
+        0,
+        &shell("echo '> 1' >a; ln a b; ln -s x link; ln -sf b link; sync; rm b"),
+    );
+    lose_power(&mut disk);
+    let script = shell("echo '> 2' >>a; rm a; cat link; echo '>' *");
+    assert_eq!(
+        results(&output_on(&mut disk, 0, &script)),
+        ["1", "2", "b link"]
+    );
+}
+
+#[test]
+fn a_kill_keeps_all_stores_and_a_power_loss_the_range_of_msync() {
+    // `uname` stores "Linux" into each page of a mapping that `mprotect` has made writable.
+    let store = perl(
+        r#"open F, "+>f"; truncate F, 8192; syscall(162); $map = syscall(9, 0, 8192, 1, 1, fileno F, 0);
+           syscall(10, $map, 8192, 3); syscall(63, $map + $_) for 0, 4096; syscall(26, $map + 4096, 1, 4);
+           syscall(63, $map + 1000); kill KILL, $$"#,
+    );
+    let (mut disk, find) = (
+        empty_disk(),
+        perl(r#"open F, "f"; $_ = <F>; show $-[0] while /Linux/g"#),
+    );
+    boot(&mut disk, 0, &store);
+    assert_eq!(
+        results(&output_on(&mut disk, 0, &find)),
+        ["0", "1000", "4096"]
+    );
+    lose_power(&mut disk);
+    assert_eq!(results(&output_on(&mut disk, 0, &find)), ["4096"]);
 }
 
 #[test]
@@ -218,11 +275,7 @@ fn a_power_loss_keeps_exactly_what_was_synced() {
             "renamed/o-sync synced"
         ]
     );
-    disk.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut SeededSource::new(0),
-        FaultSite::no_fault(0),
-    );
+    lose_power(&mut disk);
     assert_eq!(
         results(&output_on(&mut disk, 0, &list)),
         [
@@ -267,13 +320,9 @@ fn sockets_of_the_host_are_out_of_reach() {
 
 #[test]
 fn limits_of_the_runner_are_named() {
-    let error = |script| {
-        boot(&mut empty_disk(), 0, &shell(script))
-            .unwrap_err()
-            .to_string()
-    };
-    assert!(error("mkfifo pipe").contains("the system call `mknod"));
-    assert!(error("while :; do :; done").contains("1 s without a system call"));
+    let error = |script| format!("{:?}", boot(&mut empty_disk(), 0, &shell(script)).0);
+    assert!(error("perl -e 'msgget 0, 0'").contains("the system call `msgget`"));
+    assert!(error("while :; do :; done").contains("without a system call"));
 }
 
 #[test]
@@ -291,7 +340,7 @@ fn nondeterminism_is_reported_with_its_first_call() {
     assert_eq!(transcript::first_difference(&mut run), None);
     let difference = transcript::first_difference(&mut run).unwrap();
     assert!(
-        difference.contains(r#"write(0x1, "left\n""#) && difference.contains("rite"),
+        difference.contains(r#", 5) "left\n""#) && difference.contains("rite"),
         "{difference}"
     );
 }

@@ -4,7 +4,10 @@
 //! which take turns on it.
 
 mod affinity;
+pub mod cpu;
 mod filter;
+mod memory_use;
+mod spin;
 #[expect(unsafe_code, reason = "tracing a process needs it")]
 mod sys;
 mod tracee;
@@ -44,11 +47,16 @@ impl Platform for TracedPlatform {
     fn spawn(
         &self,
         program: &Program,
+        content: Option<File>,
         random: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError> {
         let (tracee, registers) =
-            Tracee::spawn(program, self.clock.file(), random, self.spin_limit)?;
+            Tracee::spawn(program, content, self.clock.file(), random, self.spin_limit)?;
         Ok((Rc::new(tracee), registers))
+    }
+
+    fn cpu_info(&self) -> String {
+        cpu::info()
     }
 
     fn clock(&self) -> &Clock {

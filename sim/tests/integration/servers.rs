@@ -6,7 +6,7 @@ use std::fs;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::run_binary::{assert_rejected, folder, run, write_scenario};
+use crate::run_binary::{assert_rejected, folder, run, run_with, write_scenario};
 
 /// Listens on port 80 and answers every request with an error. `SECOND_BOOT` runs after a restart.
 const SERVER: &str = r#"exec perl -MIO::Socket::INET -e '
@@ -39,7 +39,7 @@ fn a_server_that_does_not_start_is_a_usage_error() {
             "",
             ["exited with status 3", "bad flag"],
         ),
-        ("sleep 100", "", ["does not listen", "`client.port` 80"]),
+        ("sleep 1000", "", ["does not listen", "`client.port` 80"]),
         (
             "echo >/var/log/demo",
             "",
@@ -62,15 +62,111 @@ fn a_server_that_does_not_start_is_a_usage_error() {
 
 #[test]
 fn a_limit_of_the_runner_is_not_a_failure_of_the_server() {
-    let folder = server(&SERVER.replace("SECOND_BOOT", "symlink(1, 2)"), "");
-    let result = run(folder.path(), SWEEP);
-    assert_eq!(result.status, Some(70), "{}", result.stderr);
+    for (action, cause) in [
+        ("msgget(0, 0)", "the system call `msgget`"),
+        (
+            "syscall(253), exit(1)",
+            "refused the system call `inotify_init`",
+        ),
+        (r#"open(F, ">/\e[31m"), exit(1)"#, "to change /?[31m"),
+        (r#"do { print "x" x 65536 while 1 }"#, "its log exceeds"),
+    ] {
+        let folder = server(&SERVER.replace("SECOND_BOOT", action), "");
+        let result = run(folder.path(), SWEEP);
+        assert_eq!(result.status, Some(70), "{}", result.stderr);
+        assert!(result.stderr.contains(cause), "{}", result.stderr);
+        assert!(!folder.path().join("o/failures").exists());
+    }
+}
+
+#[test]
+fn a_refusal_that_the_server_outlives_does_not_excuse_its_exit() {
+    let bug = r#"open(F, "/proc/swaps"), syscall(253), die("error: $!\nbye\n")"#;
+    for earlier in ["syscall(253);", r#"syscall(253), sleep(1) if -e "booted";"#] {
+        let folder = server(
+            &SERVER.replace("SECOND_BOOT", &format!("{earlier} {bug}")),
+            "",
+        );
+        let result = run(folder.path(), SWEEP);
+        assert_eq!(result.status, Some(1), "{}", result.stderr);
+        for part in [
+            "unexplained-halt",
+            "`inotify_init`",
+            "has no /proc/swaps",
+            "last error line is: error: Function",
+        ] {
+            assert!(result.stdout.contains(part), "{part}: {}", result.stdout);
+        }
+    }
+}
+
+#[test]
+fn a_scenario_starts_after_a_long_startup() {
+    let script = format!("sleep 40; {}", SERVER.replace("SECOND_BOOT", "1"));
+    let keys = r#"bootstrap = "sh -c 'rmdir once || ! mkdir once'"
+                  ready = 'sleep 9'"#;
+    let replay = "--server server.toml replay s.toml --seed 0 -v";
+    let log = run(server(&script, keys).path(), replay).stdout;
+    let times = [
+        "`bootstrap` exited with status 1",
+        "`bootstrap` exited with status 0",
+        "`ready` exited with status 0",
+        "r1 is killed",
+    ]
+    .map(|event| {
+        let line = log
+            .lines()
+            .find(|line| line.contains(event))
+            .unwrap_or_else(|| panic!("{event}: {log}"));
+        &line.trim_start()[..4]
+    });
+    assert_eq!(times, ["40.0", "40.3", "49.3", "49.8"]);
+
+    let never = run(server(&script, "ready = 'cat missing'").path(), SWEEP);
+    assert_eq!(never.status, Some(70));
     assert!(
-        result.stderr.contains("the system call `symlink`"),
+        never.stderr.contains("`ready` did not succeed on r1")
+            && never.stderr.contains("No such file"),
         "{}",
-        result.stderr
+        never.stderr
     );
-    assert!(!folder.path().join("o/failures").exists());
+}
+
+#[test]
+fn run_passes_on_the_output_and_the_status() {
+    let folder = folder();
+    fs::write(folder.path().join("old"), "text").unwrap();
+    let shell = |script| {
+        run_with(
+            folder.path(),
+            &["run", "--for", "5s", "--", "sh", "-c", script],
+            &[("WORD", "set")],
+        )
+    };
+    let result = shell("cp old new; cat new; echo $WORD >&2; exit 3");
+    assert_eq!((result.status, &*result.stdout), (Some(3), "text"));
+    assert!(result.stderr.starts_with("set\n"), "{}", result.stderr);
+    assert!(!folder.path().join("new").exists());
+    for (script, status, note) in [
+        ("kill $$", 143, "died of SIGTERM"),
+        ("sleep 6", 124, "still running"),
+        ("mkfifo f; cat f", 124, "waits forever"),
+        ("cat /proc/swaps", 1, "has no /proc/swaps"),
+        ("perl -e 'msgget 0, 0'", 70, "`msgget`"),
+    ] {
+        let result = shell(script);
+        assert_eq!(result.status, Some(status), "{script}");
+        assert!(result.stderr.contains(note), "{}", result.stderr);
+    }
+    assert_eq!(run(folder.path(), "run ./missing").status, Some(127));
+    let [first, again, other] = [1, 1, 2].map(|seed| {
+        run(
+            folder.path(),
+            &format!("run --seed {seed} od -N8 /dev/urandom"),
+        )
+        .stdout
+    });
+    assert!(first == again && first != other, "{first} {again} {other}");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use super::meaning::{self, Meaning};
 use super::unrecognised::{self, SHOWN_CHARACTERS};
 use super::{reply, request};
 use crate::kernel::memory::MILLISECOND;
+use crate::kernel::net::address::Family;
 use crate::kernel::net::socket::{Protocol, Socket, State};
 use crate::kernel::net::{Network, SocketId, address_of};
 use crate::server_file::ClientRules;
@@ -159,7 +160,7 @@ impl Connections {
                     let address = net
                         .listeners()
                         .find(|it| Some(it.port()) == self.rules.port())?;
-                    let id = net.add(Socket::new(Protocol::Tcp));
+                    let id = net.add(Socket::new(Family::of(address.ip()), Protocol::Tcp));
                     // The socket's state shows a failure.
                     let _ = net.connect(id, address);
                     id

@@ -6,19 +6,19 @@ use synod_adapter::{Client, ClientReply, Output, Refusal, Session};
 use super::connections::Connections;
 use super::lines::LineChannel;
 use crate::error::RunnerError;
-use crate::frames;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::ProcessId;
 use crate::kernel::{Kernel, fs};
 use crate::server_file::ClientRules;
 use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
+use crate::{blame, frames};
 
 pub(crate) enum Frontend {
     Connections(Connections),
     /// The server itself reads lines.
     Server(LineChannel),
-    /// A client program does. It starts at the first request after the server listens on `port`.
+    /// A client program does. It starts once the server listens on `port`.
     Program {
         channel: LineChannel,
         program: Program,
@@ -46,13 +46,13 @@ impl Frontend {
     }
 
     pub fn start_server(
-        &self,
+        &mut self,
         kernel: &mut Kernel,
         program: &Program,
     ) -> Result<ProcessId, RunnerError> {
-        let process = kernel.start(program)?;
+        let process = kernel.start(program, fs::DATA)?;
         if let Self::Server(channel) = self {
-            kernel.redirect(process, &channel.pipes);
+            channel.attach(kernel, process);
         }
         Ok(process)
     }
@@ -70,7 +70,7 @@ impl Frontend {
             (Some(segment), _) => kernel.net.receive(segment),
             (None, Self::Server(channel)) => frames::decode_line(frame)
                 .into_iter()
-                .for_each(|it| channel.write(it)),
+                .for_each(|it| channel.write(kernel, it)),
             (None, _) => {}
         }
     }
@@ -81,29 +81,15 @@ impl Frontend {
         client: Client,
         bytes: &[u8],
         out: &mut Vec<Output>,
-    ) -> Result<(), RunnerError> {
+    ) {
         match self {
             Self::Connections(connections) => {
                 connections.on_request(&mut kernel.net, client, bytes, out)
             }
-            Self::Server(channel)
-            | Self::Program {
-                channel,
-                process: Some(_),
-                ..
-            } => channel.on_request(client, bytes),
-            Self::Program {
-                channel,
-                program,
-                port,
-                process,
-            } if port.map_or(kernel.net.is_used, |it| kernel.net.listens_on(it)) => {
-                let process = *process.insert(kernel.start(program)?);
-                fs::TEMPORARY.clone_into(&mut kernel.tasks[process].working_directory);
-                kernel.redirect(process, &channel.pipes);
-                channel.on_request(client, bytes);
+            Self::Server(channel) | Self::Program { channel, .. } if channel.is_attached() => {
+                channel.on_request(kernel, client, bytes)
             }
-            Self::Program { .. } => {
+            Self::Server(_) | Self::Program { .. } => {
                 if let Some(Request::Call(_, sequence, ..)) = client_codec::request(bytes) {
                     out.push(client_codec::reply(
                         client,
@@ -112,14 +98,32 @@ impl Frontend {
                 }
             }
         }
-        Ok(())
+    }
+
+    /// Starts the client program if its time has come, and returns whether it did.
+    pub fn start_program(&mut self, kernel: &mut Kernel) -> Result<bool, RunnerError> {
+        if let Self::Program {
+            channel,
+            program,
+            port,
+            process: process @ None,
+        } = self
+            && kernel.net.serves(*port)
+        {
+            let started = kernel.start(program, fs::TEMPORARY)?;
+            channel.attach(kernel, *process.insert(started));
+            return Ok(true);
+        }
+        Ok(false)
     }
 
     /// Passes on what a replica with `role` has sent. Returns whether its processes have something to react to.
     pub fn collect(&mut self, kernel: &mut Kernel, role: Role, out: &mut Vec<Output>) -> bool {
         match self {
             Self::Connections(connections) => connections.collect_replies(&mut kernel.net, out),
-            Self::Server(channel) | Self::Program { channel, .. } => channel.collect(role, out),
+            Self::Server(channel) | Self::Program { channel, .. } => {
+                channel.collect(kernel, role, out)
+            }
         }
     }
 
@@ -140,7 +144,7 @@ impl Frontend {
             return Err(RunnerError::Command {
                 command: program.arguments.join(" "),
                 outcome,
-                log: log.excerpt(),
+                log: blame::report(kernel, *process, log),
             });
         }
         Ok(())

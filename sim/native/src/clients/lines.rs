@@ -10,7 +10,9 @@ use synod_external::client_lines::{decode_reply, request_body};
 
 use super::unrecognised::SHOWN_CHARACTERS;
 use super::{integers, unrecognised};
-use crate::kernel::pipe::StandardPipes;
+use crate::kernel::Kernel;
+use crate::kernel::pipe::PipeId;
+use crate::kernel::tasks::ProcessId;
 use crate::server_file::WireProtocol;
 use crate::server_log::{Role, printable};
 use crate::{frames, trial};
@@ -21,7 +23,8 @@ const BUFFER_MAX: usize = 16 << 20;
 const INIT_CLIENT: &str = "c0";
 
 pub(crate) struct LineChannel {
-    pub pipes: StandardPipes,
+    /// The program's standard input and output, once it has started.
+    pub(super) pipes: Option<[PipeId; 2]>,
     is_maelstrom: bool,
     node: Node,
     replicas: u8,
@@ -41,20 +44,30 @@ fn index_after(prefix: char, name: &str) -> Option<u16> {
 impl LineChannel {
     pub fn new(protocol: WireProtocol, node: Node, replicas: u8) -> Self {
         let is_maelstrom = protocol == WireProtocol::Maelstrom;
-        let mut channel = Self {
-            pipes: StandardPipes::default(),
+        Self {
+            pipes: None,
             is_maelstrom,
             node,
             replicas,
             unfinished: Vec::new(),
-            awaits_init: false,
-        };
-        if is_maelstrom {
-            let names = Vec::from_iter((0..replicas).map(|it| channel.name_of(Node(it))));
-            channel.send(INIT_CLIENT, &json!({"type": "init", "msg_id": 1, "node_id": channel.name_of(node), "node_ids": names}));
-            channel.awaits_init = true;
+            awaits_init: is_maelstrom,
         }
-        channel
+    }
+
+    /// Takes over the standard input and output of a new `process`.
+    pub fn attach(&mut self, kernel: &mut Kernel, process: ProcessId) {
+        self.pipes = Some(kernel.redirect(process));
+        if std::mem::take(&mut self.awaits_init) {
+            let names = Vec::from_iter((0..self.replicas).map(|it| self.name_of(Node(it))));
+            let name = self.name_of(self.node);
+            let init = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": names});
+            self.send(kernel, INIT_CLIENT, &init);
+            self.awaits_init = true;
+        }
+    }
+
+    pub const fn is_attached(&self) -> bool {
+        self.pipes.is_some()
     }
 
     fn name_of(&self, node: Node) -> String {
@@ -71,8 +84,9 @@ impl LineChannel {
             .find(|node| self.name_of(*node) == name)
     }
 
-    fn send(&self, from: &str, body: &Value) {
+    fn send(&self, kernel: &mut Kernel, from: &str, body: &Value) {
         self.write(
+            kernel,
             json!({"src": from, "dest": self.name_of(self.node), "body": body})
                 .to_string()
                 .as_bytes(),
@@ -80,14 +94,16 @@ impl LineChannel {
     }
 
     /// Passes `line` to the program.
-    pub fn write(&self, line: &[u8]) {
-        let mut input = self.pipes.input.borrow_mut();
-        if !self.awaits_init && input.bytes.len() < BUFFER_MAX {
-            input.write(&[line, b"\n"].concat());
+    pub fn write(&self, kernel: &mut Kernel, line: &[u8]) {
+        if let Some([input, _]) = self.pipes
+            && !self.awaits_init
+            && kernel.pipes[input].bytes.len() < BUFFER_MAX
+        {
+            kernel.pipes[input].write(&[line, b"\n"].concat());
         }
     }
 
-    pub fn on_request(&self, client: Client, bytes: &[u8]) {
+    pub fn on_request(&self, kernel: &mut Kernel, client: Client, bytes: &[u8]) {
         if let Some(Request::Call(_, sequence, answered_below, call)) = client_codec::request(bytes)
         {
             let mut body = request_body(sequence, answered_below, &call);
@@ -95,17 +111,15 @@ impl LineChannel {
                 integers::encode(&mut body);
             }
             trial::note_exchange("> ", body.to_string().as_bytes());
-            self.send(&client.to_string(), &body);
+            self.send(kernel, &client.to_string(), &body);
         }
     }
 
     /// Passes on the lines of a replica that has `role`. Returns whether there was any output.
-    pub fn collect(&mut self, role: Role, out: &mut Vec<Output>) -> bool {
+    pub fn collect(&mut self, kernel: &mut Kernel, role: Role, out: &mut Vec<Output>) -> bool {
         let bytes = self
             .pipes
-            .output
-            .borrow_mut()
-            .read(BUFFER_MAX)
+            .and_then(|[_, output]| kernel.pipes[output].read(BUFFER_MAX).ok())
             .unwrap_or_default();
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.unfinished

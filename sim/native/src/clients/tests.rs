@@ -1,7 +1,5 @@
 //! Tests of requests and replies, with the test in the place of the server.
 
-use std::net::SocketAddrV4;
-
 use synod_adapter::{Client, Node, Output, Refusal, Return};
 
 use super::connections::Connections;
@@ -9,6 +7,7 @@ use super::lines::LineChannel;
 use super::*;
 use crate::frames;
 use crate::kernel::net::Network;
+use crate::kernel::net::address::Family;
 use crate::kernel::net::socket::{Protocol, Socket};
 use crate::server_file::WireProtocol;
 
@@ -57,8 +56,8 @@ fn exchange(rules: &str, action: Action, reply: &str) -> (String, Option<ClientR
         Connections::new(rules),
         Vec::new(),
     );
-    let listener = net.add(Socket::new(Protocol::Tcp));
-    net.bind(listener, SocketAddrV4::new(0.into(), 80))
+    let listener = net.add(Socket::new(Family::V4, Protocol::Tcp));
+    net.bind(listener, ([0; 4], 80).into())
         .and_then(|()| net.listen(listener))
         .unwrap();
     let call = Call {
@@ -183,6 +182,9 @@ fn an_unrecognised_reply_is_listed_and_leaves_the_outcome_open() {
 #[test]
 fn a_maelstrom_node_gets_init_first_and_then_integers() {
     let mut channel = LineChannel::new(WireProtocol::Maelstrom, Node(0), 2);
+    let (mut kernel, process) = crate::kernel::tests::with_process();
+    channel.attach(&mut kernel, process);
+    let [input, output] = channel.pipes.unwrap();
     let call = Call {
         key: b"k"[..].into(),
         action: Action::Put(b"x"[..].into()),
@@ -191,14 +193,10 @@ fn a_maelstrom_node_gets_init_first_and_then_integers() {
     // Returns the outputs for `line`, and the only line that the node gets after a further request.
     let mut exchange = |line: &str| {
         let mut out = Vec::new();
-        channel
-            .pipes
-            .output
-            .borrow_mut()
-            .write(format!("{line}\n").as_bytes());
-        channel.collect(Default::default(), &mut out);
-        channel.on_request(Client(0), &request);
-        let input = channel.pipes.input.borrow_mut().read(1000).unwrap();
+        kernel.pipes[output].write(format!("{line}\n").as_bytes());
+        channel.collect(&mut kernel, Default::default(), &mut out);
+        channel.on_request(&mut kernel, Client(0), &request);
+        let input = kernel.pipes[input].read(1000).unwrap();
         (
             out,
             serde_json::from_slice::<serde_json::Value>(&input).unwrap()["body"].take(),

@@ -3,12 +3,16 @@
 //! A handler that cannot finish returns [`Stop::Wait`], and later runs again from its start. Until it
 //! finishes, it may change only what is safe to repeat, or must record its progress in the [`Call`].
 
+use std::ops::{Deref, DerefMut};
+
 use nix::errno::Errno;
+use synod_adapter::Bytes;
 use syscalls::Sysno;
 
+use super::arguments::Address;
 use super::descriptors::OpenFileId;
-use super::fs::mapping::Store;
-use super::memory::Memory;
+use super::fs::sync::SyncRequest;
+use super::memory::{Buffers, Memory};
 use super::tasks::{ProcessId, ThreadId};
 use crate::error::RunnerError;
 
@@ -35,8 +39,9 @@ pub(crate) enum Wait {
     /// The same, but signals do not interrupt the call.
     Uninterruptible,
     Futex {
-        address: u64,
+        address: Address,
         bits: u32,
+        is_shared: bool,
     },
 }
 
@@ -69,50 +74,84 @@ pub(crate) fn unsupported<T>(feature: impl Into<String>) -> Outcome<T> {
     Err(RunnerError::Unsupported(feature.into()).into())
 }
 
+/// A call whose handler is running.
 pub(crate) struct Call {
+    pub state: Box<CallState>,
+    pub memory: Memory,
+}
+
+/// A call and its progress.
+#[derive(Clone)]
+pub(crate) struct CallState {
     pub number: Sysno,
-    pub arguments: [u64; 6],
+    pub registers: [u64; 6],
     pub thread: ThreadId,
     pub process: ProcessId,
-    pub memory: Memory,
     /// Whether the handler has run before.
     pub is_retry: bool,
+    /// Whether the stores to mapped files that precede the call are in the page cache.
+    pub has_written_back: bool,
     /// The monotonic time at which the call times out.
     pub deadline: Option<u64>,
+    /// Where an interrupted call reports the time that was left, and the unit of its fraction.
+    pub remaining_at: (Address, u64),
     /// The bytes that a blocking transfer has moved so far.
     pub transferred: usize,
     /// The file of the call's descriptor. It stays open even if another thread closes the descriptor.
     pub file: Option<OpenFileId>,
-    /// The stores to mapped files that must reach the disk before the handler runs.
-    pub stores: Option<Vec<Store>>,
-    /// A random number that stays the same in a retry.
-    pub nonce: Option<u64>,
-    /// The call's value, if all that remains is to wait.
+    /// The data that a copy between two files has read.
+    pub staged: Option<Bytes>,
+    /// The data of a write, for the log of calls.
+    pub written: Option<Buffers>,
+    /// A number that the handler keeps for its retries.
+    pub saved: Option<u64>,
+    /// The call's value, if all that remains is to wait for `syncs` or for `vfork_child`.
     pub value: Option<u64>,
+    pub syncs: Vec<SyncRequest>,
+    pub vfork_child: Option<ProcessId>,
+}
+
+impl Deref for Call {
+    type Target = CallState;
+
+    fn deref(&self) -> &CallState {
+        &self.state
+    }
+}
+
+impl DerefMut for Call {
+    fn deref_mut(&mut self) -> &mut CallState {
+        &mut self.state
+    }
 }
 
 impl Call {
-    pub const fn new(
+    pub fn new(
         number: Sysno,
-        arguments: [u64; 6],
+        registers: [u64; 6],
         thread: ThreadId,
         process: ProcessId,
         memory: Memory,
     ) -> Self {
-        Self {
+        let state = Box::new(CallState {
             number,
-            arguments,
+            registers,
             thread,
             process,
-            memory,
             is_retry: false,
+            has_written_back: false,
             deadline: None,
+            remaining_at: (Address::NULL, 1),
             transferred: 0,
             file: None,
-            stores: None,
-            nonce: None,
+            staged: None,
+            written: None,
+            saved: None,
             value: None,
-        }
+            syncs: Vec::new(),
+            vfork_child: None,
+        });
+        Self { state, memory }
     }
 
     /// Waits for an event. Returns once `timeout` has passed since the call first waited.
@@ -124,9 +163,20 @@ impl Call {
         }
     }
 
-    /// Writes an optional result to `address`, and returns 0.
-    pub fn output(&self, address: u64, bytes: &[u8]) -> Outcome {
+    /// Writes a result to `address`, and returns 0.
+    pub fn output(&self, address: Address, bytes: &[u8]) -> Outcome {
+        self.memory.write(address, bytes)?;
+        Ok(0)
+    }
+
+    /// As [`output`](Self::output), but `address` may be null.
+    pub fn optional_output(&self, address: Address, bytes: &[u8]) -> Outcome {
         self.memory.store(address, bytes)?;
         Ok(0)
     }
+}
+
+/// Fails with `error` unless the condition `holds`.
+pub(crate) const fn require(holds: bool, error: Errno) -> nix::Result<()> {
+    if holds { Ok(()) } else { Err(error) }
 }

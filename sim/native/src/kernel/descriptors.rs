@@ -1,29 +1,27 @@
 //! File descriptors, and the open files to which they refer.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
-use std::rc::Rc;
 
-use nix::errno::Errno::{EBADF, EMFILE};
+use nix::errno::Errno::EBADF;
 
+use super::arguments::Fd;
 use super::epoll::Epoll;
 use super::fs::DirectoryEntry;
-use super::fs::host::HostFile;
-use super::fs::tree::InodeId;
+use super::fs::inode::InodeId;
 use super::net::SocketId;
-use super::pipe::{Pipe, PipeEnd};
+use super::net::local::LocalSocketId;
+use super::output::Stream;
+use super::pipe::PipeId;
 use super::readiness::Wakeups;
+use super::table::{Id, Table};
+use super::tasks::ProcessId;
 use super::timer::Timer;
 
-/// The limit on the descriptors of a process.
-pub(super) const DESCRIPTORS_MAX: u32 = 65_536;
-
-/// Never reused on a machine.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct OpenFileId(pub u64);
+pub(crate) type OpenFileId = Id<OpenFile>;
 
 /// An `eventfd` or a `timerfd`.
+#[derive(Clone)]
 pub(crate) struct Counter {
     pub kind: CounterKind,
     pub value: u64,
@@ -40,20 +38,24 @@ pub(crate) enum CounterKind {
     },
 }
 
+#[derive(Clone)]
 pub(crate) enum Object {
     Inode(InodeId),
-    Host(HostFile),
     Socket(SocketId),
-    Pipe(Rc<RefCell<Pipe>>, PipeEnd),
+    LocalSocket(LocalSocketId),
+    Pipe(PipeId),
     Counter(Counter),
     Epoll(Epoll),
-    Log,
-    Null,
-    Zero,
-    Random,
+    /// A `signalfd` with this mask.
+    Signals(u64),
+    /// A `pidfd`.
+    Process(ProcessId),
+    Input,
+    Log(Stream),
 }
 
 /// An open file description, which duplicated and inherited descriptors share.
+#[derive(Clone)]
 pub(crate) struct OpenFile {
     pub object: Object,
     /// The access mode and the status flags.
@@ -62,10 +64,36 @@ pub(crate) struct OpenFile {
     pub position: u64,
     /// The entries of a directory when it was last read from its start.
     pub listing: Vec<DirectoryEntry>,
+    /// The number of the inode's write-back errors that an fsync of this file need not report.
+    pub seen_errors: u64,
+    /// The epoll instances that have watched this file.
+    pub watchers: BTreeSet<OpenFileId>,
     pub references: u32,
 }
 
 impl OpenFile {
+    /// Creates a file with one reference.
+    pub const fn new(object: Object, flags: i32) -> Self {
+        let flags = flags
+            & !(libc::O_CLOEXEC | libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY);
+        Self {
+            object,
+            flags,
+            position: 0,
+            listing: Vec::new(),
+            seen_errors: 0,
+            watchers: BTreeSet::new(),
+            references: 1,
+        }
+    }
+
+    pub const fn inode(&self) -> Option<InodeId> {
+        match self.object {
+            Object::Inode(inode) => Some(inode),
+            _ => None,
+        }
+    }
+
     pub const fn has(&self, flag: i32) -> bool {
         self.flags & flag != 0
     }
@@ -80,42 +108,28 @@ impl OpenFile {
 }
 
 /// The open files of a machine.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OpenFiles {
-    files: BTreeMap<OpenFileId, OpenFile>,
+    pub table: Table<OpenFile>,
     pub timers: BTreeMap<OpenFileId, Timer>,
-    opened: u64,
 }
 
 impl OpenFiles {
-    /// Adds a file with one reference.
-    pub fn add(&mut self, object: Object, flags: i32) -> OpenFileId {
-        self.opened += 1;
-        let flags = flags & !(libc::O_CLOEXEC | libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC);
-        let file = OpenFile {
-            object,
-            flags,
-            position: 0,
-            listing: Vec::new(),
-            references: 1,
-        };
-        self.files.insert(OpenFileId(self.opened), file);
-        OpenFileId(self.opened)
-    }
-
     /// Drops a reference, and returns the file if that was the last.
     pub fn release(&mut self, id: OpenFileId) -> Option<OpenFile> {
         self[id].references -= 1;
         if self[id].references > 0 {
             return None;
         }
-        for file in self.files.values_mut() {
-            if let Object::Epoll(epoll) = &mut file.object {
+        for watcher in std::mem::take(&mut self[id].watchers) {
+            if let Some(Object::Epoll(epoll)) =
+                self.table.get_mut(&watcher).map(|file| &mut file.object)
+            {
                 epoll.watches.retain(|watch| watch.file != id);
             }
         }
         self.timers.remove(&id);
-        self.files.remove(&id)
+        self.table.remove(&id)
     }
 
     /// Returns whether any timer has expired.
@@ -124,7 +138,7 @@ impl OpenFiles {
         for (id, timer) in &mut self.timers {
             if let expiries @ 1.. = timer.expire(now)
                 && let Some(Object::Counter(counter)) =
-                    self.files.get_mut(id).map(|it| &mut it.object)
+                    self.table.get_mut(id).map(|it| &mut it.object)
             {
                 counter.wakeups.readers += u64::from(counter.value == 0);
                 counter.value += expiries;
@@ -143,13 +157,13 @@ impl Index<OpenFileId> for OpenFiles {
     type Output = OpenFile;
 
     fn index(&self, id: OpenFileId) -> &OpenFile {
-        &self.files[&id]
+        &self.table[id]
     }
 }
 
 impl IndexMut<OpenFileId> for OpenFiles {
     fn index_mut(&mut self, id: OpenFileId) -> &mut OpenFile {
-        self.files.get_mut(&id).expect("a referenced file is open")
+        &mut self.table[id]
     }
 }
 
@@ -161,17 +175,17 @@ pub(crate) struct Descriptor {
 
 /// The descriptor table of a process. Each entry holds a reference to its file.
 #[derive(Clone, Default)]
-pub(crate) struct Descriptors(pub BTreeMap<u32, Descriptor>);
+pub(crate) struct Descriptors(pub BTreeMap<Fd, Descriptor>);
 
 impl Descriptors {
-    pub fn get(&self, number: u64) -> nix::Result<OpenFileId> {
-        self.0.get(&(number as u32)).map(|it| it.file).ok_or(EBADF)
+    pub fn get(&self, number: Fd) -> nix::Result<OpenFileId> {
+        self.0.get(&number).map(|it| it.file).ok_or(EBADF)
     }
 
     /// Sets a descriptor, and returns the file to which it referred.
     pub fn set(
         &mut self,
-        number: u32,
+        number: Fd,
         file: OpenFileId,
         closes_on_exec: bool,
     ) -> Option<OpenFileId> {
@@ -186,17 +200,17 @@ impl Descriptors {
             .map(|old| old.file)
     }
 
-    /// Sets the first free descriptor from `lowest` on.
-    pub fn add(&mut self, lowest: u32, file: OpenFileId, closes_on_exec: bool) -> nix::Result<u64> {
-        let number = (lowest..DESCRIPTORS_MAX)
-            .find(|it| !self.0.contains_key(it))
-            .ok_or(EMFILE)?;
-        self.set(number, file, closes_on_exec);
-        Ok(number.into())
+    pub fn first_free(&self, lowest: Fd) -> Fd {
+        let taken = self
+            .0
+            .range(lowest..)
+            .zip(lowest.0..)
+            .take_while(|((number, _), next)| number.0 == *next);
+        Fd(lowest.0 + taken.count() as i32)
     }
 
     /// Removes the descriptors that `selects` accepts, and returns their files.
-    pub fn remove_if(&mut self, selects: impl Fn(u32, &Descriptor) -> bool) -> Vec<OpenFileId> {
+    pub fn remove_if(&mut self, selects: impl Fn(Fd, &Descriptor) -> bool) -> Vec<OpenFileId> {
         let mut files = Vec::new();
         self.0.retain(|number, descriptor| {
             let is_selected = selects(*number, descriptor);

@@ -1,5 +1,6 @@
 //! The interest list of an epoll instance.
 
+use super::arguments::Fd;
 use super::descriptors::OpenFileId;
 use super::readiness::{Wakeups, when};
 
@@ -8,7 +9,7 @@ const ONE_SHOT: u32 = libc::EPOLLONESHOT as u32;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Watch {
-    pub descriptor: u32,
+    pub descriptor: Fd,
     pub file: OpenFileId,
     /// The events and flags. It is 0 once a one-shot watch has been reported.
     pub interest: u32,
@@ -28,7 +29,7 @@ impl Watch {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Epoll {
     pub watches: Vec<Watch>,
 }

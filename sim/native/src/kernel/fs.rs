@@ -1,5 +1,4 @@
-//! The file system: the data folder on the simulated disk, two folders in memory, and the host's files
-//! for reading.
+//! The file system: one tree, whose inodes are on the simulated disk, in memory, on the host or generated.
 //!
 //! The kernel caches names and lengths, but no content. So every read and write in the data folder is
 //! an operation of the simulated disk, which has the page cache and the faults.
@@ -8,26 +7,36 @@ pub mod content;
 pub mod disk;
 mod disk_names;
 pub mod host;
+pub mod inode;
+pub mod layout;
 pub mod locks;
+pub mod lookup;
 pub mod mapping;
 pub mod mount;
 pub mod names;
+mod pages;
+pub mod proc;
+pub mod sync;
 pub mod tree;
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
 
-use nix::errno::Errno::{ENAMETOOLONG, ENOENT, ENOTDIR};
+use synod_adapter::OpId;
 
-use self::disk::DiskQueue;
-use self::tree::{InodeId, Tree};
+use self::disk::{DiskQueue, DiskResult};
+use self::inode::{InodeId, Kind, Volume};
+use self::mapping::Mapping;
+use self::tree::Tree;
 use super::call::Outcome;
+use super::hardware::Hardware;
 
 pub(crate) const DATA: &str = "/synod/data";
 pub(crate) const CONFIG: &str = "/synod/config";
 pub(crate) const TEMPORARY: &str = "/tmp";
 
-const NAME_MAX: usize = 255;
-
+#[derive(Clone)]
 pub(crate) struct DirectoryEntry {
     pub name: String,
     pub inode: u64,
@@ -35,96 +44,75 @@ pub(crate) struct DirectoryEntry {
     pub kind: u8,
 }
 
-/// A name in a directory of the tree.
-pub(crate) struct Place {
-    pub directory: InodeId,
-    pub name: String,
-    /// The file that has the name, if any.
-    pub inode: Option<InodeId>,
-}
-
-/// What a path leads to.
-pub(crate) enum Location {
-    Tree(Place),
-    /// Outside the tree, at this absolute path.
-    Host(String),
-}
-
+#[derive(Clone)]
 pub(crate) struct FileSystem {
     pub tree: Tree,
     pub disk: DiskQueue,
+    /// The files that have been mapped in this boot.
+    pub mappings: BTreeMap<InodeId, Mapping>,
+    hardware: Rc<Hardware>,
 }
 
 impl FileSystem {
-    pub fn new(tree: Tree) -> Self {
+    pub fn new(tree: Tree, hardware: Rc<Hardware>) -> Self {
         Self {
             tree,
             disk: DiskQueue::default(),
+            mappings: BTreeMap::new(),
+            hardware,
         }
     }
 
-    /// Resolves an absolute `path`. Programs are often installed in the host's `/tmp`, so its entries show
-    /// through the empty one in memory, until a caller that `writes` creates the same name.
-    pub fn locate(&self, path: &str, writes: bool) -> Outcome<Location> {
-        let names = components(path);
-        let is_outside = match names[..] {
-            ["synod", ..] | ["tmp"] => false,
-            ["tmp", _] if writes => false,
-            ["tmp", name, ..] => {
-                let entry = format!("{TEMPORARY}/{name}");
-                self.tree.find(&entry).is_none() && Path::new(&entry).exists()
-            }
-            _ => true,
-        };
-        if is_outside {
-            return Ok(Location::Host(path.to_owned()));
+    /// Returns the files for another boot of a machine without a disk.
+    pub fn into_tree(mut self) -> io::Result<Tree> {
+        for (id, mapping) in &self.mappings {
+            self.tree[*id].kind = Kind::File(mapping.to_pages(&self.hardware)?);
         }
-        let mut place = Place {
-            directory: Tree::ROOT,
-            name: String::new(),
-            inode: Some(Tree::ROOT),
-        };
-        for name in names {
-            let directory = place.inode.ok_or(ENOENT)?;
-            self.wait_for_turn(directory)?;
-            let inode = self.tree[directory]
-                .entries
-                .as_ref()
-                .ok_or(ENOTDIR)?
-                .get(name)
-                .copied();
-            if name.len() > NAME_MAX {
-                return Err(ENAMETOOLONG.into());
-            }
-            place = Place {
-                directory,
-                name: name.to_owned(),
-                inode,
-            };
+        self.tree.close_all();
+        Ok(self.tree)
+    }
+
+    /// Passes on the result of a disk operation.
+    pub fn complete(&mut self, op: OpId, result: DiskResult) {
+        if let Some((id, error)) = self.disk.complete(op, result)
+            && let Some(inode) = self.tree.inodes.get_mut(&id)
+        {
+            inode.write_errors.count += 1;
+            inode.write_errors.last = Some(error);
         }
-        if path.ends_with('/') && place.inode.is_some_and(|it| !self.tree[it].is_directory()) {
-            return Err(ENOTDIR.into());
-        }
-        Ok(Location::Tree(place))
     }
 
     /// Waits until no other thread is using the disk, if `inode` is on it.
     pub fn wait_for_turn(&self, inode: InodeId) -> Outcome<()> {
-        self.tree[inode]
-            .disk_name
-            .map_or(Ok(()), |_| self.disk.wait_for_turn())
-    }
-}
-
-/// Returns the names in an absolute path, with `.` and `..` resolved.
-pub(crate) fn components(path: &str) -> Vec<&str> {
-    let mut names = Vec::new();
-    for name in path.split('/') {
-        match name {
-            "" | "." => {}
-            ".." => drop(names.pop()),
-            _ => names.push(name),
+        if self.tree[inode].volume == Volume::Disk {
+            self.disk.wait_for_turn()
+        } else {
+            Ok(())
         }
     }
-    names
+
+    /// Closes `inode` once.
+    pub fn release(&mut self, inode: InodeId) {
+        self.tree[inode].opens -= 1;
+        self.tree.free_if_unused(inode);
+        self.forget_if_freed(inode);
+    }
+
+    fn forget_if_freed(&mut self, inode: InodeId) {
+        if !self.tree.inodes.contains_key(&inode)
+            && let Some(mapping) = self.mappings.remove(&inode)
+        {
+            self.hardware.files.borrow_mut().remove(&mapping.memory);
+        }
+    }
+
+    pub fn wall_time(&self) -> i128 {
+        self.hardware.platform.clock().wall().into()
+    }
+
+    /// Notes a change to the content of `inode`.
+    pub fn touch(&mut self, inode: InodeId) {
+        let now = Some(self.wall_time());
+        (self.tree[inode].modified, self.tree[inode].changed) = (now, now);
+    }
 }

@@ -3,23 +3,28 @@
 use std::ops::Deref;
 use std::rc::Rc;
 
-use nix::errno::Errno::{EILSEQ, EINVAL, ENAMETOOLONG};
+use nix::errno::Errno::{E2BIG, EINVAL, ENAMETOOLONG};
 
+use super::arguments::Address;
 use super::platform::AddressSpace;
+use super::text;
 
 pub(crate) const PAGE: u64 = 4096;
 
 pub(crate) const MICROSECOND: u64 = 1_000;
 pub(crate) const MILLISECOND: u64 = 1_000_000;
 pub(crate) const SECOND: u64 = 1_000_000_000;
+/// The unit of `times` and of the times in `/proc`.
+pub(crate) const TICK: u64 = 10 * MILLISECOND;
 
 /// The most bytes that one call transfers. A larger transfer is short.
 pub(crate) const TRANSFER_MAX: u64 = 256 << 20;
 const STRING_MAX: usize = 128 << 10;
+const STRINGS_MAX: usize = 256 << 10;
 const BUFFERS_MAX: u64 = 1024;
 
 /// The bytes of a C struct, built field by field.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Record(Vec<u8>);
 
 impl Record {
@@ -55,6 +60,11 @@ impl Record {
         self.words(&[nanoseconds / SECOND, nanoseconds % SECOND / unit])
     }
 
+    pub fn align(self, bytes: u64) -> Self {
+        let end = (self.len() as u64).next_multiple_of(bytes);
+        self.pad_to(end)
+    }
+
     pub fn pad_to(mut self, length: u64) -> Self {
         self.0.resize(length as usize, 0);
         self
@@ -70,11 +80,12 @@ impl Deref for Record {
 }
 
 /// The addresses and lengths of a transfer.
+#[derive(Clone)]
 pub(crate) struct Buffers(pub Vec<[u64; 2]>);
 
 impl Buffers {
-    pub fn one(address: u64, length: u64) -> Self {
-        Self(vec![[address, length]])
+    pub fn one(address: Address, length: u64) -> Self {
+        Self(vec![[address.0, length]])
     }
 
     pub fn length(&self) -> usize {
@@ -83,12 +94,12 @@ impl Buffers {
     }
 
     /// Returns the pieces that hold `count` bytes after the first `skip`.
-    fn pieces(&self, mut skip: usize, mut count: usize) -> impl Iterator<Item = (u64, usize)> {
+    fn pieces(&self, mut skip: usize, mut count: usize) -> impl Iterator<Item = (Address, usize)> {
         self.0.iter().filter_map(move |&[address, length]| {
             let skipped = skip.min(length as usize);
             let taken = count.min(length as usize - skipped);
             (skip, count) = (skip - skipped, count - taken);
-            (taken > 0).then_some((address.wrapping_add(skipped as u64), taken))
+            (taken > 0).then_some((Address(address) + skipped as u64, taken))
         })
     }
 }
@@ -106,28 +117,44 @@ impl Deref for Memory {
 }
 
 impl Memory {
-    pub fn array<const N: usize>(&self, address: u64) -> nix::Result<[u8; N]> {
+    pub fn read(&self, address: Address, buffer: &mut [u8]) -> nix::Result<()> {
+        if buffer.is_empty() {
+            Ok(())
+        } else {
+            self.0.read(address.0, buffer)
+        }
+    }
+
+    pub fn write(&self, address: Address, bytes: &[u8]) -> nix::Result<()> {
+        if bytes.is_empty() {
+            Ok(())
+        } else {
+            self.0.write(address.0, bytes)
+        }
+    }
+
+    pub fn array<const N: usize>(&self, address: Address) -> nix::Result<[u8; N]> {
         let mut bytes = [0; N];
         self.read(address, &mut bytes).map(|()| bytes)
     }
 
-    pub fn bytes(&self, address: u64, length: u64) -> nix::Result<Vec<u8>> {
+    pub fn bytes(&self, address: Address, length: u64) -> nix::Result<Vec<u8>> {
         let mut bytes = vec![0; length.min(TRANSFER_MAX) as usize];
         self.read(address, &mut bytes).map(|()| bytes)
     }
 
-    pub fn int(&self, address: u64) -> nix::Result<u32> {
+    pub fn int(&self, address: Address) -> nix::Result<u32> {
         self.array(address).map(u32::from_le_bytes)
     }
 
-    pub fn words<const N: usize>(&self, address: u64) -> nix::Result<[u64; N]> {
+    pub fn words<const N: usize>(&self, address: Address) -> nix::Result<[u64; N]> {
         let mut bytes = [[0; 8]; N];
         self.read(address, bytes.as_flattened_mut())?;
         Ok(bytes.map(u64::from_le_bytes))
     }
 
     /// Reads what [`Record::time`] writes, in nanoseconds.
-    pub fn time(&self, address: u64, unit: u64) -> nix::Result<u64> {
+    pub fn time(&self, address: Address, unit: u64) -> nix::Result<u64> {
         let [seconds, fraction] = self.words(address)?;
         if (seconds as i64) < 0 || fraction >= SECOND / unit {
             return Err(EINVAL);
@@ -137,46 +164,47 @@ impl Memory {
             .saturating_add(fraction * unit))
     }
 
-    /// Reads a time, unless `address` is null.
-    pub fn timeout(&self, address: u64, unit: u64) -> nix::Result<Option<u64>> {
-        (address != 0).then(|| self.time(address, unit)).transpose()
-    }
-
-    pub fn string(&self, mut address: u64) -> nix::Result<String> {
+    pub fn string(&self, mut address: Address) -> nix::Result<String> {
         let mut bytes = Vec::new();
         while bytes.len() < STRING_MAX {
             // The next page may be unmapped.
-            let chunk = self.bytes(address, (PAGE - address % PAGE).min(256))?;
+            let chunk = self.bytes(address, (PAGE - address.0 % PAGE).min(256))?;
             bytes.extend(chunk.iter().take_while(|byte| **byte != 0));
             if chunk.contains(&0) {
-                return String::from_utf8(bytes).map_err(|_| EILSEQ);
+                return Ok(text::decode(&bytes));
             }
-            address += chunk.len() as u64;
+            address = address + chunk.len() as u64;
         }
         Err(ENAMETOOLONG)
     }
 
     /// Reads a list of strings that ends with a null pointer.
-    pub fn strings(&self, address: u64) -> nix::Result<Vec<String>> {
+    pub fn strings(&self, address: Address) -> nix::Result<Vec<String>> {
         let mut strings = Vec::new();
-        while address != 0
+        while !address.is_null()
             && let [pointer @ 1..=u64::MAX] = self.words(address + 8 * strings.len() as u64)?
         {
-            strings.push(self.string(pointer)?);
+            if strings.len() == STRINGS_MAX {
+                return Err(E2BIG);
+            }
+            strings.push(
+                self.string(Address(pointer))
+                    .map_err(|error| if error == ENAMETOOLONG { E2BIG } else { error })?,
+            );
         }
         Ok(strings)
     }
 
     /// Writes an optional result: nothing happens if `address` is null.
-    pub fn store(&self, address: u64, bytes: &[u8]) -> nix::Result<()> {
-        if address == 0 || bytes.is_empty() {
+    pub fn store(&self, address: Address, bytes: &[u8]) -> nix::Result<()> {
+        if address.is_null() {
             return Ok(());
         }
         self.write(address, bytes)
     }
 
     /// Reads an array of `iovec`.
-    pub fn buffers(&self, address: u64, count: u64) -> nix::Result<Buffers> {
+    pub fn buffers(&self, address: Address, count: u64) -> nix::Result<Buffers> {
         if count > BUFFERS_MAX {
             return Err(EINVAL);
         }

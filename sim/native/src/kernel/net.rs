@@ -1,36 +1,51 @@
-//! TCP and UDP over IPv4.
+//! TCP and UDP over IPv4 and IPv6.
 //!
 //! The segments between two machines travel in one [session](synod_adapter::Links::Sessions), which
-//! delivers them in order. So there are no sequence numbers or retransmissions, and the end of a
-//! session resets its connections. Segments within a machine arrive at once.
+//! delivers them in order. So there are no sequence numbers or retransmissions, and connections
+//! end with their [session](sessions). Segments within a machine arrive at once.
 
+pub mod address;
+pub mod local;
+pub mod netlink;
+pub mod options;
+pub mod sessions;
 pub mod socket;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, SocketAddr};
 use std::ops::{Index, IndexMut, Range};
 
-use nix::errno::Errno::{EADDRINUSE, EADDRNOTAVAIL, ECONNREFUSED, EINVAL, ENETUNREACH, ENOTCONN};
+use nix::errno::Errno::{
+    EADDRINUSE, EADDRNOTAVAIL, ECONNREFUSED, EINVAL, ENETUNREACH, ENOTCONN, EPIPE,
+};
 use synod_adapter::Node;
 
+pub(crate) use self::address::address_of;
+use self::address::{Family, belongs_to};
+use self::sessions::{HalfOpen, Session};
 use self::socket::{Protocol, Socket, State, WINDOW};
+use super::call::require;
+use super::table::{Id, Table};
 
 const EPHEMERAL_PORTS: Range<u16> = 32_768..61_000;
 /// The most connections or datagrams that wait at a socket.
 const QUEUE_MAX: usize = 4096;
 
-/// Returns the address of a replica's machine.
-pub(crate) const fn address_of(node: Node) -> Ipv4Addr {
-    Ipv4Addr::new(10, 0, 0, node.0 + 1)
-}
+pub(crate) type SocketId = Id<Socket>;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct SocketId(u32);
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Datagram {
+    pub bytes: Vec<u8>,
+    pub hop_limit: u8,
+    pub traffic_class: u8,
+}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Segment {
-    pub from: SocketAddrV4,
-    pub to: SocketAddrV4,
+    pub from: SocketAddr,
+    pub to: SocketAddr,
     pub payload: Payload,
 }
 
@@ -43,12 +58,13 @@ pub(crate) enum Payload {
     Window(u32),
     Fin,
     Reset,
-    Datagram(Vec<u8>),
+    Datagram(Datagram),
     /// No socket has taken a datagram.
     Unreachable,
 }
 
-/// The sockets of one machine.
+/// The TCP and UDP sockets of one machine.
+#[derive(Clone)]
 pub(crate) struct Network {
     pub node: Node,
     pub replicas: u8,
@@ -56,77 +72,78 @@ pub(crate) struct Network {
     pub outgoing: Vec<(Node, Segment)>,
     /// Whether a socket has been bound, and so may need the other machines.
     pub is_used: bool,
-    sockets: BTreeMap<SocketId, Socket>,
-    /// The machines with which a session is open.
-    reachable: BTreeSet<Node>,
-    created: u32,
+    /// The monotonic time.
+    pub now: u64,
+    sockets: Table<Socket>,
+    sessions: BTreeMap<Node, Session>,
+    half_open: BTreeMap<SocketId, HalfOpen>,
     last_port: u16,
 }
 
 impl Network {
-    pub const fn new(node: Node, replicas: u8) -> Self {
+    pub fn new(node: Node, replicas: u8) -> Self {
         Self {
             node,
             replicas,
             outgoing: Vec::new(),
             is_used: false,
-            sockets: BTreeMap::new(),
-            reachable: BTreeSet::new(),
-            created: 0,
+            now: 0,
+            sockets: Table::default(),
+            sessions: BTreeMap::new(),
+            half_open: BTreeMap::new(),
             last_port: EPHEMERAL_PORTS.start,
         }
     }
 
     pub fn add(&mut self, socket: Socket) -> SocketId {
-        self.created += 1;
-        self.sockets.insert(SocketId(self.created), socket);
-        SocketId(self.created)
+        self.sockets.add(socket)
     }
 
-    /// Returns two connected Unix sockets. They have loopback addresses with port 0, which no other
-    /// connection can have.
-    pub fn add_pair(&mut self) -> [SocketId; 2] {
-        let [a, b] = [0, 1]
-            .map(|end| SocketAddrV4::new((127 << 24 | (self.created + end) & 0xff_ffff).into(), 0));
-        [(a, b), (b, a)].map(|(local, remote)| {
-            self.add(Socket {
-                state: State::Connected,
-                local,
-                remote: Some(remote),
-                ..Socket::new(Protocol::Unix)
-            })
-        })
+    /// Moves the first ephemeral port, so that a machine does not use the same ports in each boot.
+    pub fn skip_ports(&mut self, count: u32) {
+        self.last_port = EPHEMERAL_PORTS.start + (count as usize % EPHEMERAL_PORTS.len()) as u16;
     }
 
-    /// Returns the addresses at which TCP sockets listen.
-    pub fn listeners(&self) -> impl Iterator<Item = SocketAddrV4> {
+    /// Returns an address of each listening socket, in IPv4 if it has one.
+    pub fn listeners(&self) -> impl Iterator<Item = SocketAddr> {
         self.sockets
             .values()
             .filter(|it| it.state == State::Listening)
-            .map(|it| it.local)
+            .map(|it| {
+                let loopback = SocketAddr::new(Family::V4.loopback(), it.local.port());
+                if it.is_bound_to(loopback) {
+                    loopback
+                } else {
+                    it.local
+                }
+            })
     }
 
     pub fn listens_on(&self, port: u16) -> bool {
         self.listeners().any(|it| it.port() == port)
     }
 
-    fn machine_at(&self, address: &Ipv4Addr) -> Option<Node> {
+    /// Returns whether a socket listens on `port`. Without one, any bound socket counts.
+    pub fn serves(&self, port: Option<u16>) -> bool {
+        port.map_or(self.is_used, |port| self.listens_on(port))
+    }
+
+    pub fn ports(&self) -> Vec<u16> {
+        BTreeSet::from_iter(self.listeners().map(|address| address.port()))
+            .into_iter()
+            .collect()
+    }
+
+    fn machine_at(&self, address: IpAddr) -> Option<Node> {
         if address.is_loopback() || address.is_unspecified() {
             return Some(self.node);
         }
         (0..self.replicas)
             .map(Node)
-            .find(|node| address_of(*node) == *address)
+            .find(|node| belongs_to(address, *node))
     }
 
-    fn find(&self, selects: impl Fn(&Socket) -> bool) -> Option<SocketId> {
-        self.sockets
-            .iter()
-            .find(|(_, socket)| selects(socket))
-            .map(|(id, _)| *id)
-    }
-
-    pub fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> nix::Result<()> {
+    pub fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> nix::Result<()> {
         if self.machine_at(address.ip()) != Some(self.node) {
             return Err(EADDRNOTAVAIL);
         }
@@ -135,28 +152,36 @@ impl Network {
         }
         if address.port() == 0 {
             let mut ports = (self.last_port + 1..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS);
-            let free = ports.find(|port| self.find(|it| it.local.port() == *port).is_none());
+            let free =
+                ports.find(|port| self.sockets.find(|it| it.local.port() == *port).is_none());
             self.last_port = free.ok_or(EADDRINUSE)?;
             address.set_port(self.last_port);
         }
-        self.check_free(id, address)?;
-        self[id].local = address;
+        let unbound = std::mem::replace(&mut self[id].local, address);
+        self.check_free(id)
+            .inspect_err(|_| self[id].local = unbound)?;
+        self[id].bound_to = address.ip();
         self.is_used = true;
         Ok(())
     }
 
-    fn check_free(&self, id: SocketId, address: SocketAddrV4) -> nix::Result<()> {
+    fn check_free(&self, id: SocketId) -> nix::Result<()> {
         let socket = &self[id];
         let conflicts = |other: &Socket| {
-            let both_have = |name| [socket, other].iter().all(|it| it.option(name) != [0; 2]);
-            let may_share = both_have(libc::SO_REUSEPORT)
-                || both_have(libc::SO_REUSEADDR) && other.state != State::Listening;
-            let overlaps = other.is_bound_to(address)
-                || address.ip().is_unspecified() && other.local.port() == address.port();
+            let both_have = |name| {
+                [socket, other]
+                    .iter()
+                    .all(|it| it.options.has(libc::SOL_SOCKET, name))
+            };
+            let may_share = || {
+                both_have(libc::SO_REUSEPORT)
+                    || both_have(libc::SO_REUSEADDR) && other.state != State::Listening
+            };
+            let overlaps = other.is_bound_to(socket.local) || socket.is_bound_to(other.local);
             overlaps
                 && other.protocol == socket.protocol
                 && other.state != State::Closed
-                && !may_share
+                && !may_share()
         };
         let is_taken = self
             .sockets
@@ -178,35 +203,37 @@ impl Network {
             State::New => self.bind_if_unbound(id)?,
             _ => return Err(EINVAL),
         }
-        self.check_free(id, self[id].local)?;
+        self.check_free(id)?;
         self[id].state = State::Listening;
         Ok(())
     }
 
     /// Returns the source and the destination of the segments that a socket sends to `to`.
-    fn route(
-        &mut self,
-        id: SocketId,
-        mut to: SocketAddrV4,
-    ) -> nix::Result<(SocketAddrV4, SocketAddrV4)> {
-        self.machine_at(to.ip()).ok_or(ENETUNREACH)?;
+    fn route(&mut self, id: SocketId, mut to: SocketAddr) -> nix::Result<(SocketAddr, SocketAddr)> {
+        let (machine, family) = (
+            self.machine_at(to.ip()).ok_or(ENETUNREACH)?,
+            Family::of(to.ip()),
+        );
+        require(to.is_ipv6() || !self[id].is_ipv6_only(), ENETUNREACH)?;
         self.bind_if_unbound(id)?;
         if to.ip().is_unspecified() {
-            to.set_ip(Ipv4Addr::LOCALHOST);
+            to.set_ip(family.loopback());
         }
         let mut from = self[id].local;
         if from.ip().is_unspecified() {
             from.set_ip(if to.ip().is_loopback() {
-                Ipv4Addr::LOCALHOST
+                family.loopback()
             } else {
-                address_of(self.node)
+                family.address_of(self.node)
             });
         }
+        require(from.is_ipv4() == to.is_ipv4(), ENETUNREACH)?;
+        require(machine == self.node || !from.ip().is_loopback(), EINVAL)?;
         Ok((from, to))
     }
 
     /// Starts a connection, which waits while the other machine is unreachable. For UDP, sets the peer.
-    pub fn connect(&mut self, id: SocketId, to: SocketAddrV4) -> nix::Result<()> {
+    pub fn connect(&mut self, id: SocketId, to: SocketAddr) -> nix::Result<()> {
         let (from, to) = self.route(id, to)?;
         (self[id].local, self[id].remote) = (from, Some(to));
         if self[id].protocol == Protocol::Tcp {
@@ -240,35 +267,38 @@ impl Network {
     pub fn send_datagram(
         &mut self,
         id: SocketId,
-        to: SocketAddrV4,
-        bytes: Vec<u8>,
+        to: SocketAddr,
+        datagram: Datagram,
     ) -> nix::Result<()> {
         let (from, to) = self.route(id, to)?;
         self[id].error.take().map_or(Ok(()), Err)?;
         self[id].wakeups.writers += 1;
-        self.transmit(from, to, Payload::Datagram(bytes));
+        require(!self[id].is_write_shut, EPIPE)?;
+        self.transmit(from, to, Payload::Datagram(datagram));
         Ok(())
     }
 
     pub fn shut_down(&mut self, id: SocketId, how: i32) -> nix::Result<()> {
         let socket = &mut self[id];
         match (socket.state, socket.protocol) {
+            (_, Protocol::Udp) => {
+                socket.is_read_shut |= how != libc::SHUT_WR;
+                socket.is_write_shut |= how != libc::SHUT_RD;
+                socket.wakeups.all += 1;
+                socket.remote.ok_or(ENOTCONN)?;
+            }
             (State::Listening, _) if how == libc::SHUT_WR => {}
             (State::Listening | State::Connecting, _) => {
                 socket.state = State::New;
                 socket.wakeups.all += 1;
                 self.reset_backlog(id);
             }
-            (State::Connected, _) | (State::Closed, Protocol::Unix) => {
+            (State::Connected, _) => {
                 socket.is_read_shut |= how != libc::SHUT_WR;
                 if how != libc::SHUT_RD && !std::mem::replace(&mut socket.is_write_shut, true) {
                     self.send(id, Payload::Fin);
                 }
                 self[id].on_shutdown();
-                if let Some(peer) = self.other_end(id) {
-                    peer.is_write_shut |= how != libc::SHUT_WR;
-                    peer.wakeups.all += 1;
-                }
             }
             (State::New | State::Closed, _) => {
                 socket.wakeups.all += 1;
@@ -281,75 +311,89 @@ impl Network {
     pub fn close(&mut self, id: SocketId) {
         self.reset_backlog(id);
         let socket = &self[id];
-        // `l_onoff` is set, and `l_linger` is 0.
-        let aborts = matches!(socket.option(libc::SO_LINGER), [1..=0xffff_ffff, _]);
-        match (socket.state, socket.protocol) {
-            (State::Connected, _) if aborts || !socket.bytes.is_empty() => {
+        match socket.state {
+            State::Connected if socket.options.aborts() || !socket.bytes.is_empty() => {
                 self.send(id, Payload::Reset)
             }
-            (State::Connected, Protocol::Unix) => {
-                if let Some(peer) = self.other_end(id) {
-                    peer.end();
-                }
-            }
-            (State::Connected, _) if !socket.is_write_shut => self.send(id, Payload::Fin),
+            State::Connected if !socket.is_write_shut => self.send(id, Payload::Fin),
             _ => {}
         }
-        self.sockets.remove(&id);
+        self.remove(id);
     }
 
-    /// Returns the peer of a Unix socket, which shares more of its state than that of a TCP socket.
-    fn other_end(&mut self, id: SocketId) -> Option<&mut Socket> {
-        let local = Some(self[id].local);
-        self.sockets
-            .values_mut()
-            .find(|it| it.protocol == Protocol::Unix && it.remote == local)
+    fn remove(&mut self, id: SocketId) {
+        self.sockets.remove(&id);
+        self.half_open.remove(&id);
     }
 
     fn reset_backlog(&mut self, listener: SocketId) {
         for id in std::mem::take(&mut self[listener].backlog) {
             self.send(id, Payload::Reset);
-            self.sockets.remove(&id);
+            self.remove(id);
         }
     }
 
     fn send(&mut self, id: SocketId, payload: Payload) {
-        if let Some(to) = self[id].remote {
-            self.transmit(self[id].local, to, payload);
+        let is_retransmitted = !matches!(payload, Payload::Window(_));
+        if let Some(connection) = self.half_open.get_mut(&id) {
+            connection.unacknowledged_since = connection
+                .unacknowledged_since
+                .or(is_retransmitted.then_some(self.now));
+        } else if let Some(to) = self[id].remote
+            && let Some(position) = self.transmit(self[id].local, to, payload)
+            && is_retransmitted
+        {
+            self[id].last_sent = position;
         }
     }
 
-    fn transmit(&mut self, from: SocketAddrV4, to: SocketAddrV4, payload: Payload) {
-        let segment = Segment { from, to, payload };
-        match self.machine_at(to.ip()) {
-            Some(node) if node == self.node => self.receive(segment),
-            Some(node) if self.reachable.contains(&node) => self.outgoing.push((node, segment)),
-            _ => {}
+    /// Returns the segment's position in its session, if it has left the machine.
+    fn transmit(&mut self, from: SocketAddr, to: SocketAddr, payload: Payload) -> Option<u64> {
+        let (node, segment) = (self.machine_at(to.ip())?, Segment { from, to, payload });
+        if node == self.node {
+            self.receive(segment);
+            return None;
         }
+        let session = self
+            .sessions
+            .get_mut(&node)
+            .filter(|session| session.is_open)?;
+        self.outgoing.push((node, segment));
+        session.sent += 1;
+        Some(session.sent)
     }
 
     pub fn receive(&mut self, Segment { from, to, payload }: Segment) {
         let is_udp = matches!(payload, Payload::Datagram(_) | Payload::Unreachable);
-        let receiver = self.find(|it| match it.protocol {
+        let receiver = self.sockets.find(|it| match it.protocol {
             Protocol::Udp => {
                 is_udp && it.is_bound_to(to) && it.remote.is_none_or(|remote| remote == from)
             }
-            _ => !is_udp && it.has_connection() && (it.local, it.remote) == (to, Some(from)),
+            Protocol::Tcp => {
+                !is_udp && it.has_connection() && (it.local, it.remote) == (to, Some(from))
+            }
         });
         let Some(id) = receiver else {
+            if payload == Payload::Syn
+                && let Some(id) = self.admit(from, to)
+            {
+                return self.send(id, Payload::SynAck);
+            }
             let answer = match payload {
-                Payload::Syn if self.admit(from, to) => Payload::SynAck,
                 Payload::Syn | Payload::SynAck | Payload::Data(_) => Payload::Reset,
                 Payload::Datagram(_) => Payload::Unreachable,
                 _ => return,
             };
-            return self.transmit(to, from, answer);
+            self.transmit(to, from, answer);
+            return;
         };
-        let socket = &mut self[id];
+        let socket = &mut self.sockets[id];
+        socket.heard_at = self.now;
         match payload {
             // The peer has closed an earlier connection, and reuses its port.
             Payload::Syn => {
                 socket.on_reset();
+                self.half_open.remove(&id);
                 self.receive(Segment { from, to, payload });
             }
             Payload::SynAck => {
@@ -373,8 +417,8 @@ impl Network {
                 socket.on_shutdown();
             }
             Payload::Reset => socket.on_reset(),
-            Payload::Datagram(bytes) if socket.datagrams.len() < QUEUE_MAX => {
-                socket.datagrams.push_back((from, bytes));
+            Payload::Datagram(datagram) if socket.datagrams.len() < QUEUE_MAX => {
+                socket.datagrams.push_back((from, to, datagram));
                 socket.wakeups.readers += 1;
             }
             Payload::Unreachable if socket.remote.is_some() => {
@@ -385,50 +429,24 @@ impl Network {
         }
     }
 
-    /// Queues a new connection at its listener. Returns false if there is none.
-    fn admit(&mut self, remote: SocketAddrV4, local: SocketAddrV4) -> bool {
+    /// Queues a new connection at its listener, if there is one.
+    fn admit(&mut self, remote: SocketAddr, local: SocketAddr) -> Option<SocketId> {
         let takes = |it: &Socket| {
             it.state == State::Listening && it.is_bound_to(local) && it.backlog.len() < QUEUE_MAX
         };
-        let Some(listener) = self.find(takes) else {
-            return false;
-        };
+        let listener = self.sockets.find(takes)?;
         let options = self[listener].options.clone();
         let id = self.add(Socket {
             state: State::Connected,
             local,
             remote: Some(remote),
             options,
-            ..Socket::new(Protocol::Tcp)
+            heard_at: self.now,
+            ..Socket::new(self[listener].family, Protocol::Tcp)
         });
         self[listener].backlog.push_back(id);
         self[listener].wakeups.readers += 1;
-        true
-    }
-
-    fn connections_to(&self, peer: Node, state: State) -> Vec<SocketId> {
-        let selects = |it: &Socket| {
-            it.state == state && it.remote.is_some_and(|to| *to.ip() == address_of(peer))
-        };
-        self.sockets
-            .iter()
-            .filter(|(_, it)| selects(it))
-            .map(|(id, _)| *id)
-            .collect()
-    }
-
-    pub fn on_session_opened(&mut self, peer: Node) {
-        self.reachable.insert(peer);
-        for id in self.connections_to(peer, State::Connecting) {
-            self.send(id, Payload::Syn);
-        }
-    }
-
-    pub fn on_session_closed(&mut self, peer: Node) {
-        self.reachable.remove(&peer);
-        for id in self.connections_to(peer, State::Connected) {
-            self[id].on_reset();
-        }
+        Some(id)
     }
 }
 
@@ -436,12 +454,12 @@ impl Index<SocketId> for Network {
     type Output = Socket;
 
     fn index(&self, id: SocketId) -> &Socket {
-        &self.sockets[&id]
+        &self.sockets[id]
     }
 }
 
 impl IndexMut<SocketId> for Network {
     fn index_mut(&mut self, id: SocketId) -> &mut Socket {
-        self.sockets.get_mut(&id).expect("the socket is open")
+        &mut self.sockets[id]
     }
 }

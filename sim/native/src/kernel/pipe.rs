@@ -1,51 +1,76 @@
-//! A pipe.
+//! A pipe or an open FIFO, as in pipe(7).
 
-use std::cell::RefCell;
 use std::collections::VecDeque;
-use std::rc::Rc;
 
 use nix::errno::Errno::{EAGAIN, EPIPE};
 
+use super::fs::inode::InodeId;
 use super::readiness::{ERROR, HANG_UP, READABLE, WRITABLE, Wakeups, when};
+use super::table::Id;
 
-pub(super) const CAPACITY: usize = 64 << 10;
+pub(crate) type PipeId = Id<Pipe>;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PipeEnd {
-    Read,
-    Write,
-}
+pub(super) const READER: usize = 0;
+pub(super) const WRITER: usize = 1;
 
-/// The standard input and output of a process, whose other ends the runner holds.
-#[derive(Default)]
-pub(crate) struct StandardPipes {
-    pub input: Rc<RefCell<Pipe>>,
-    pub output: Rc<RefCell<Pipe>>,
-}
-
-#[derive(Default)]
+#[derive(Clone)]
 pub(crate) struct Pipe {
     pub bytes: VecDeque<u8>,
-    /// The end that is closed, if there is one.
-    closed: Option<PipeEnd>,
+    pub capacity: usize,
+    /// The numbers of open readers and writers.
+    pub ends: [u32; 2],
+    /// The same, including those that have closed.
+    pub opened: [u64; 2],
+    /// The FIFO, which the pipe keeps open.
+    pub inode: Option<InodeId>,
     wakeups: Wakeups,
 }
 
+/// Returns whether a file with `flags` is a reader, and whether it is a writer.
+const fn roles(flags: i32) -> [bool; 2] {
+    [flags & libc::O_WRONLY == 0, flags & libc::O_ACCMODE != 0]
+}
+
 impl Pipe {
+    pub fn new(inode: Option<InodeId>) -> Self {
+        Self {
+            bytes: VecDeque::new(),
+            capacity: 64 << 10,
+            ends: [0; 2],
+            opened: [0; 2],
+            inode,
+            wakeups: Wakeups::default(),
+        }
+    }
+
+    pub fn open(&mut self, flags: i32) {
+        for (end, has_role) in roles(flags).into_iter().enumerate() {
+            self.ends[end] += u32::from(has_role);
+            self.opened[end] += u64::from(has_role);
+        }
+    }
+
+    pub fn close(&mut self, flags: i32) {
+        for (end, has_role) in roles(flags).into_iter().enumerate() {
+            self.ends[end] -= u32::from(has_role);
+        }
+        self.wakeups.all += 1;
+    }
+
     pub fn read(&mut self, limit: usize) -> nix::Result<Vec<u8>> {
-        if self.bytes.is_empty() && self.closed.is_none() && limit > 0 {
+        if self.bytes.is_empty() && self.ends[WRITER] > 0 && limit > 0 {
             return Err(EAGAIN);
         }
         self.wakeups.writers += u64::from(self.is_full());
         Ok(self.bytes.drain(..limit.min(self.bytes.len())).collect())
     }
 
-    /// Returns how many bytes a write can add. That is at least `PIPE_BUF`, so a small write is atomic.
-    pub fn room(&self) -> nix::Result<usize> {
-        match self.closed {
-            Some(_) => Err(EPIPE),
-            None if self.is_full() => Err(EAGAIN),
-            None => Ok(CAPACITY - self.bytes.len()),
+    /// Returns how many of `wanted` bytes a write can add. A write of up to `PIPE_BUF` bytes is atomic.
+    pub fn room(&self, wanted: usize) -> nix::Result<usize> {
+        match self.capacity.saturating_sub(self.bytes.len()) {
+            _ if self.ends[READER] == 0 => Err(EPIPE),
+            free if free < wanted.min(libc::PIPE_BUF) => Err(EAGAIN),
+            free => Ok(free),
         }
     }
 
@@ -54,32 +79,20 @@ impl Pipe {
         self.wakeups.readers += 1;
     }
 
-    pub const fn close(&mut self, end: PipeEnd) {
-        self.closed = Some(end);
-        self.wakeups.all += 1;
-    }
-
-    pub fn readiness(&self, end: PipeEnd) -> (u32, Wakeups) {
-        let is_broken = self.closed.is_some();
-        match end {
-            PipeEnd::Read => (
-                when(!self.bytes.is_empty(), READABLE) | when(is_broken, HANG_UP),
-                Wakeups {
-                    writers: 0,
-                    ..self.wakeups
-                },
-            ),
-            PipeEnd::Write => (
-                when(!self.is_full(), WRITABLE) | when(is_broken, ERROR),
-                Wakeups {
-                    readers: 0,
-                    ..self.wakeups
-                },
-            ),
-        }
+    pub fn readiness(&self, flags: i32) -> (u32, Wakeups) {
+        let [reads, writes] = roles(flags);
+        let has_ended = self.ends[WRITER] == 0 && self.opened[WRITER] > 0;
+        let of_reader = when(!self.bytes.is_empty(), READABLE) | when(has_ended, HANG_UP);
+        let of_writer = when(!self.is_full(), WRITABLE) | when(self.ends[READER] == 0, ERROR);
+        let wakeups = Wakeups {
+            readers: self.wakeups.readers * u64::from(reads),
+            writers: self.wakeups.writers * u64::from(writes),
+            ..self.wakeups
+        };
+        (when(reads, of_reader) | when(writes, of_writer), wakeups)
     }
 
     fn is_full(&self) -> bool {
-        self.bytes.len() + libc::PIPE_BUF > CAPACITY
+        self.bytes.len() + libc::PIPE_BUF > self.capacity
     }
 }

@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+
+use syscalls::Sysno;
 
 use super::tasks::ThreadId;
 use crate::error::RunnerError;
@@ -13,6 +16,9 @@ use crate::error::RunnerError;
 pub(crate) const USER: u32 = 1000;
 /// The size limit of the first thread's stack.
 pub(crate) const STACK_BYTES: u64 = 8 << 20;
+
+/// The memory that a machine reports, and the most that one process may have resident.
+pub(crate) const MEMORY_BYTES: u64 = 4 << 30;
 
 /// The arguments of `execve`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -24,6 +30,22 @@ pub(crate) struct Program {
     pub environment: BTreeMap<String, String>,
 }
 
+impl Program {
+    /// Returns the name of a thread that has executed the program.
+    pub fn name(&self) -> String {
+        format!("{:.15}", self.path.rsplit('/').next().unwrap_or_default())
+    }
+}
+
+/// A shared mapping in an address space.
+pub(crate) struct SharedRegion {
+    pub addresses: Range<u64>,
+    /// Identifies the memory on the host: the number of its inode.
+    pub object: u64,
+    pub offset: u64,
+    pub is_writable: bool,
+}
+
 /// What a process can find out about its loaded program.
 #[derive(Clone, Default)]
 pub(crate) struct Image {
@@ -32,7 +54,7 @@ pub(crate) struct Image {
 }
 
 /// The general registers of a thread, laid out as `user_regs_struct`.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 #[repr(C)]
 pub(crate) struct Registers {
     pub r15: u64,
@@ -62,10 +84,19 @@ pub(crate) struct Registers {
     pub segments: [u64; 4],
 }
 
+impl Registers {
+    /// Returns the arguments of a system call.
+    pub const fn arguments(&self) -> [u64; 6] {
+        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9]
+    }
+}
+
 /// The reason why a thread has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Trap {
     Call,
+    /// The thread waits in a loop without system calls.
+    Preempted,
     Fault {
         signal: i32,
         code: i32,
@@ -103,6 +134,11 @@ impl Clock {
             .store(wall.wrapping_sub(monotonic), Relaxed);
     }
 
+    /// Returns whether the last thread has done nothing but read the clock, until the vDSO made a call.
+    pub fn was_polled(&self) -> bool {
+        self.readings_left.load(Relaxed) == 0
+    }
+
     /// Accounts for the time of a system call.
     pub fn advance(&self, nanoseconds: u64) {
         self.monotonic.fetch_add(nanoseconds, Relaxed);
@@ -112,14 +148,18 @@ impl Clock {
 
 /// Creates the address spaces of one machine.
 pub(crate) trait Platform {
-    /// Loads `program`, with `random` as its `AT_RANDOM`.
+    /// Loads `program`, with `random` as its `AT_RANDOM`. `content` stands in for the file at its path.
     fn spawn(
         &self,
         program: &Program,
+        content: Option<File>,
         random: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError>;
 
     fn clock(&self) -> &Clock;
+
+    /// Returns the content of `/proc/cpuinfo`.
+    fn cpu_info(&self) -> String;
 
     /// Returns an empty file in memory, for [`AddressSpace::map`].
     fn memory_file(&self) -> Result<File, RunnerError>;
@@ -148,7 +188,10 @@ pub(crate) trait AddressSpace {
         arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError>;
 
-    fn is_mapped_at(&self, file: &File, address: u64) -> Result<bool, RunnerError>;
+    /// Has Linux perform a call that concerns only this memory.
+    fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError>;
+
+    fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError>;
 
     /// Returns a copy of the memory, without any thread.
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError>;

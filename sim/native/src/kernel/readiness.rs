@@ -2,6 +2,8 @@
 
 use super::Kernel;
 use super::descriptors::{CounterKind, Object, OpenFileId};
+use super::signals;
+use super::tasks::ThreadId;
 
 pub(super) const READABLE: u32 = (libc::EPOLLIN | libc::EPOLLRDNORM) as u32;
 pub(super) const WRITABLE: u32 = (libc::EPOLLOUT | libc::EPOLLWRNORM) as u32;
@@ -31,14 +33,38 @@ pub(super) const fn when(condition: bool, events: u32) -> u32 {
     if condition { events } else { 0 }
 }
 
-/// Returns the `poll` events of `file`.
-pub(super) fn of(kernel: &Kernel, file: OpenFileId) -> (u32, Wakeups) {
+/// Returns the `poll` events that `file` has for `thread`.
+pub(super) fn of(kernel: &Kernel, thread: ThreadId, file: OpenFileId) -> (u32, Wakeups) {
     match &kernel.files[file].object {
         Object::Socket(id) => {
             let socket = &kernel.net[*id];
             (socket.events(), socket.wakeups)
         }
-        Object::Pipe(pipe, end) => pipe.borrow().readiness(*end),
+        Object::LocalSocket(id) => (
+            kernel.local_sockets.events(*id),
+            kernel.local_sockets.0[*id].wakeups,
+        ),
+        Object::Pipe(pipe) => kernel.pipes[*pipe].readiness(kernel.files[file].flags),
+        Object::Signals(mask) => {
+            let readers = kernel.tasks[kernel.tasks[thread].process].signals_received;
+            (
+                when(signals::pending_mask(kernel, thread) & mask != 0, READABLE),
+                Wakeups {
+                    readers,
+                    ..Wakeups::default()
+                },
+            )
+        }
+        Object::Process(id) => {
+            let has_ended = !kernel.tasks.processes.contains_key(id);
+            (
+                when(has_ended, READABLE),
+                Wakeups {
+                    readers: has_ended.into(),
+                    ..Wakeups::default()
+                },
+            )
+        }
         Object::Counter(counter) => {
             let has_room =
                 !matches!(counter.kind, CounterKind::Timer { .. }) && counter.value < u64::MAX - 1;
@@ -50,7 +76,7 @@ pub(super) fn of(kernel: &Kernel, file: OpenFileId) -> (u32, Wakeups) {
         Object::Epoll(epoll) => {
             let (mut events, mut wakeups) = (0, Wakeups::default());
             for watch in &epoll.watches {
-                let readiness = of(kernel, watch.file);
+                let readiness = of(kernel, thread, watch.file);
                 events |= when(watch.pending(readiness) != 0, READABLE);
                 wakeups.readers += 1 + readiness.1.concerning(watch.interest);
             }

@@ -1,14 +1,18 @@
 //! Runs threads, one at a time, from one system call to the next.
 
+use nix::errno::Errno::EAGAIN;
 use syscalls::Sysno;
 
-use super::Kernel;
+use super::arguments::Address;
 use super::call::{Call, Outcome, Stop, Wait};
-use super::calls::{self, processes};
+use super::calls;
+use super::calls::table::{self, POLLS, QUIET};
 use super::memory::{MICROSECOND, MILLISECOND};
+use super::net::sessions;
 use super::platform::Trap;
 use super::signals::{self, SignalInfo};
 use super::tasks::{Blocked, Thread, ThreadId};
+use super::{Kernel, lifecycle};
 use crate::error::RunnerError;
 use crate::transcript;
 
@@ -18,19 +22,51 @@ const SWITCH_ONE_IN: usize = 8;
 const CALL_TIME: u64 = 200;
 /// The most by which computation advances the clock beyond the simulator's time.
 const LEAD_MAX: u64 = MILLISECOND / 2;
-/// A machine that makes this many calls without becoming idle is polling. Each further call takes
-/// [`POLLING_CALL_TIME`], so that simulated time passes at a bounded cost.
-const POLLING_CALLS: u64 = 20_000;
-const POLLING_CALL_TIME: u64 = 100 * MICROSECOND;
+/// The time of a call once the machine has made [`BUSY_CALLS`] without becoming idle.
+const BUSY_CALL_TIME: u64 = 2 * MICROSECOND;
+const BUSY_CALLS: u64 = 400_000;
+/// A machine is spinning after this many such calls, or after [`SPINNING_POLLS`] that only look for news. Each
+/// further call takes [`SPINNING_CALL_TIME`], so that simulated time passes at a bounded cost.
+const SPINNING_CALLS: u64 = 5_000_000;
+const SPINNING_POLLS: u64 = 20_000;
+const SPINNING_CALL_TIME: u64 = 100 * MICROSECOND;
+/// The time of a loop that reads the clock until the vDSO makes a system call.
+const CLOCK_LOOP_TIME: u64 = 500 * MICROSECOND;
+/// A preempted thread pauses for 1 ms, and each further time for twice as long, up to this.
+const PARKED_MAX: u64 = 64 * MILLISECOND;
+/// A thread that is preempted this often in a row is taken to spin forever.
+const PREEMPTIONS_MAX: u32 = 200;
 /// A deadline from this time on, 146 years after the boot, stands for none.
 const NEVER: u64 = 1 << 62;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct SchedulerState {
     /// Whether something has happened that may let a blocked call finish.
     pub has_news: bool,
     current: ThreadId,
     calls_since_idle: u64,
+    /// The polls since the machine was idle or used a file.
+    polls: u64,
+}
+
+impl SchedulerState {
+    /// Notes that a program uses a file, and so does more than poll.
+    pub const fn note_work(&mut self) {
+        self.polls = 0;
+    }
+
+    const fn call_time(&self) -> u64 {
+        match (self.calls_since_idle, self.polls) {
+            (SPINNING_CALLS.., _) | (_, SPINNING_POLLS..) => SPINNING_CALL_TIME,
+            (BUSY_CALLS.., _) => BUSY_CALL_TIME,
+            _ => CALL_TIME,
+        }
+    }
+
+    /// Returns whether the machine is neither idle nor spinning.
+    pub const fn is_working(&self) -> bool {
+        self.calls_since_idle > 0 && self.call_time() < SPINNING_CALL_TIME
+    }
 }
 
 /// Runs threads until all are blocked, or have computed for a while beyond `now`. Returns the
@@ -41,6 +77,7 @@ pub(crate) fn run(kernel: &mut Kernel, now: u64) -> Result<Option<u64>, RunnerEr
         wake(kernel)?;
         let Some(thread) = pick(kernel) else {
             kernel.scheduler.calls_since_idle = 0;
+            kernel.scheduler.polls = 0;
             return Ok(deadline(kernel));
         };
         if kernel.now() > now + LEAD_MAX {
@@ -51,22 +88,35 @@ pub(crate) fn run(kernel: &mut Kernel, now: u64) -> Result<Option<u64>, RunnerEr
 }
 
 fn deadline(kernel: &Kernel) -> Option<u64> {
-    let calls = kernel
-        .tasks
-        .threads
-        .values()
-        .filter_map(|it| it.blocked.as_ref()?.call.deadline);
+    let calls = kernel.tasks.threads.values().filter_map(|it| {
+        it.blocked
+            .as_ref()
+            .filter(|it| it.wait != Wait::Uninterruptible)?
+            .call
+            .deadline
+    });
     let alarms = kernel
         .tasks
         .processes
         .values()
-        .filter_map(|it| it.alarm.next);
+        .flat_map(|process| process.timers.values())
+        .filter(|entry| !entry.counts_cpu_time())
+        .filter_map(|entry| entry.timer.next);
     let timers = kernel
         .files
         .next_expiry()
         .into_iter()
-        .chain(kernel.fs.disk.retry_at());
+        .chain(kernel.fs.disk.retry_at())
+        .chain(sessions::next_timeout(&kernel.net));
+    let now = kernel.now();
+    let parked = kernel
+        .tasks
+        .threads
+        .values()
+        .map(|thread| thread.parked_until)
+        .filter(|time| *time > now);
     calls
+        .chain(parked)
         .chain(alarms)
         .chain(timers)
         .min()
@@ -78,25 +128,25 @@ pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
     let now = kernel.now();
     kernel.fs.disk.set_time(now);
     kernel.scheduler.has_news |= kernel.files.expire_timers(now);
-    signals::raise_alarms(kernel);
+    kernel.scheduler.has_news |= sessions::expire_timeouts(&mut kernel.net, now);
+    signals::expire_timers(kernel);
     loop {
         let has_news = std::mem::take(&mut kernel.scheduler.has_news);
         for thread in kernel.tasks.blocked(|it| {
-            has_news && matches!(it.wait, Wait::Event | Wait::Uninterruptible)
-                || it.call.deadline.is_some_and(|deadline| deadline <= now)
+            let is_due = match it.wait {
+                Wait::Uninterruptible => return has_news,
+                Wait::Event => has_news && !kernel.tasks[it.call.process].is_stopped,
+                Wait::Time | Wait::Futex { .. } => false,
+            };
+            is_due || it.call.deadline.is_some_and(|deadline| deadline <= now)
         }) {
-            if let Some(blocked) = kernel
-                .tasks
-                .threads
-                .get_mut(&thread)
-                .and_then(|it| it.blocked.take())
-            {
-                execute(kernel, blocked.call, blocked.since)?;
+            if let Some((call, since)) = unblock(kernel, thread) {
+                execute(kernel, call, since)?;
             }
         }
         if has_news {
             signals::deliver_pending(kernel)?;
-            processes::remove_exited(kernel);
+            lifecycle::remove_exited(kernel)?;
         }
         kernel.collect_effects();
         if !kernel.scheduler.has_news {
@@ -105,10 +155,23 @@ pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
     }
 }
 
+/// Takes the blocked call of `thread`, with the time at which it was made.
+pub(super) fn unblock(kernel: &mut Kernel, thread: ThreadId) -> Option<(Call, u64)> {
+    let Blocked {
+        call: state, since, ..
+    } = kernel.tasks.threads.get_mut(&thread)?.blocked.take()?;
+    let memory = kernel.memory_of(state.process);
+    Some((Call { state, memory }, since))
+}
+
 fn pick(kernel: &mut Kernel) -> Option<ThreadId> {
-    let tasks = &kernel.tasks;
-    let can_run =
-        |thread: &Thread| thread.blocked.is_none() && tasks[thread.process].exit.is_none();
+    let (tasks, now) = (&kernel.tasks, kernel.now());
+    let can_run = |thread: &Thread| {
+        thread.blocked.is_none()
+            && thread.parked_until <= now
+            && tasks[thread.process].exit.is_none()
+            && !tasks[thread.process].is_stopped
+    };
     let runnable = tasks.threads.iter().filter(|(_, thread)| can_run(thread));
     let runnable: Vec<ThreadId> = runnable.map(|(id, _)| *id).collect();
     let current = kernel.scheduler.current;
@@ -123,16 +186,20 @@ fn pick(kernel: &mut Kernel) -> Option<ThreadId> {
 
 fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> {
     kernel.scheduler.calls_since_idle += 1;
-    let is_polling = kernel.scheduler.calls_since_idle > POLLING_CALLS;
-    kernel.platform.clock().advance(if is_polling {
-        POLLING_CALL_TIME
-    } else {
-        CALL_TIME
-    });
-    let process = kernel.tasks[thread].process;
-    let memory = kernel.tasks[process].memory.clone();
+    let (start, process) = (kernel.now(), kernel.tasks[thread].process);
+    kernel.clock().advance(kernel.scheduler.call_time());
+    let memory = kernel.memory_of(process);
     let trap = memory.run(thread, &mut kernel.tasks[thread].registers)?;
+    if kernel.clock().was_polled() {
+        kernel.clock().advance(CLOCK_LOOP_TIME);
+    }
     let now = kernel.now();
+    kernel.tasks[thread].cpu_time += now.saturating_sub(start);
+    kernel.tasks[process].cpu_time += now.saturating_sub(start);
+    if trap == Trap::Preempted {
+        return park(&mut kernel.tasks[thread], now);
+    }
+    kernel.tasks[thread].preemptions = 0;
     let it = &mut kernel.tasks[thread].registers;
     let Trap::Fault {
         signal,
@@ -140,17 +207,20 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
         address,
     } = trap
     else {
-        let number = Sysno::new(it.orig_rax as usize);
-        let number = number
-            .ok_or_else(|| RunnerError::Unsupported(format!("system call {}", it.orig_rax)))?;
-        let arguments = [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9];
+        let Some(number) =
+            Sysno::new(it.orig_rax as usize).filter(|number| *number <= table::NEWEST)
+        else {
+            it.rax = -i64::from(libc::ENOSYS) as u64;
+            return Ok(());
+        };
+        let arguments = it.arguments();
         return execute(
             kernel,
             Call::new(number, arguments, thread, process, memory),
             now,
         );
     };
-    match (signal, memory.array(it.rip)) {
+    match (signal, memory.array(Address(it.rip))) {
         // `rdtsc` and `rdtscp` count simulated nanoseconds.
         (libc::SIGSEGV, Ok([0x0f, 0x31, _])) => it.rip += 2,
         (libc::SIGSEGV, Ok([0x0f, 0x01, 0xf9])) => (it.rip, it.rcx) = (it.rip + 3, 0),
@@ -166,8 +236,23 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
             );
         }
     }
+    kernel.scheduler.polls += 1;
     (it.rax, it.rdx) = (now & 0xffff_ffff, now >> 32);
     Ok(())
+}
+
+/// Lets the other threads run, because `thread` waits for one of them.
+fn park(thread: &mut Thread, now: u64) -> Result<(), RunnerError> {
+    thread.parked_until = now
+        + MILLISECOND
+            .saturating_mul(2_u64.saturating_pow(thread.preemptions))
+            .min(PARKED_MAX);
+    thread.preemptions += 1;
+    if thread.preemptions > PREEMPTIONS_MAX {
+        Err(RunnerError::EndlessLoop(thread.registers.rip))
+    } else {
+        Ok(())
+    }
 }
 
 /// Runs the handler of `call`, which its thread made at `since`.
@@ -188,36 +273,34 @@ pub(super) fn execute(kernel: &mut Kernel, mut call: Call, since: u64) -> Result
         Err(Stop::Runner(error)) => return Err(error),
         Err(Stop::Wait(wait)) => {
             // A call can have an effect before it waits.
-            kernel.scheduler.has_news |= had_turn && kernel.fs.disk.turn().is_none()
-                || call.transferred != transferred
-                || !call.is_retry && wait == Wait::Event && can_unblock_others(&call);
+            let has_freed_disk = had_turn && kernel.fs.disk.turn().is_none();
+            let has_transferred = call.transferred != transferred;
+            let has_new_mask = kernel.tasks[call.thread].saved_mask.is_some();
+            let has_begun = !call.is_retry
+                && wait == Wait::Event
+                && (has_new_mask || !table::has(call.number, QUIET));
+            kernel.scheduler.has_news |= has_freed_disk || has_transferred || has_begun;
             call.is_retry = true;
             let thread = call.thread;
-            kernel.tasks[thread].blocked = Some(Blocked { call, wait, since });
+            kernel.tasks[thread].blocked = Some(Blocked {
+                call: call.state,
+                wait,
+                since,
+            });
         }
         outcome => {
-            if let Some(thread) = kernel.tasks.threads.get_mut(&call.thread) {
-                thread.signal_mask = thread.saved_mask.take().unwrap_or(thread.signal_mask);
+            kernel.scheduler.has_news |= had_turn;
+            if let Some(thread) = kernel.tasks.threads.get_mut(&call.thread)
+                && let Some(mask) = thread.saved_mask.take()
+            {
+                thread.signal_mask = mask;
+                kernel.scheduler.has_news = true;
             }
             finish(kernel, call, &outcome);
         }
     }
     kernel.collect_effects();
     Ok(())
-}
-
-/// Returns false for the most frequent calls that change no open file and no signal mask.
-const fn can_unblock_others(call: &Call) -> bool {
-    match call.number {
-        Sysno::futex
-        | Sysno::nanosleep
-        | Sysno::sched_yield
-        | Sysno::gettid
-        | Sysno::epoll_wait
-        | Sysno::poll => false,
-        Sysno::epoll_pwait => call.arguments[4] != 0,
-        _ => true,
-    }
 }
 
 /// Ends `call`, which is not blocked, and passes its result to its thread.
@@ -230,7 +313,9 @@ pub(super) fn finish(kernel: &mut Kernel, call: Call, outcome: &Outcome) {
             calls::describe(&call, outcome)
         )
     });
-    kernel.scheduler.has_news |= can_unblock_others(&call);
+    kernel.scheduler.has_news |= !table::has(call.number, QUIET);
+    let is_poll = table::has(call.number, POLLS) || matches!(outcome, Err(Stop::Error(EAGAIN)));
+    kernel.scheduler.polls += u64::from(is_poll);
     if let Some(file) = call.file {
         kernel.release(file);
     }

@@ -1,5 +1,6 @@
 //! The `rt_sigframe` in which a thread's state waits while its signal handler runs.
 
+use super::arguments::Address;
 use super::call::Outcome;
 use super::memory::{Memory, Record};
 use super::platform::Registers;
@@ -9,6 +10,9 @@ use super::tasks::{Thread, ThreadId};
 /// The bytes below the stack pointer that a function may use.
 const RED_ZONE: u64 = 128;
 const DIRECTION_FLAG: u64 = 1 << 10;
+
+/// The `xsave` area up to the end of AVX-512. The frame has the same size on every host.
+const VECTOR_BYTES: usize = 2688;
 
 // Positions in `ucontext`, in words.
 const STACK: usize = 2;
@@ -60,9 +64,10 @@ pub(super) fn push(
         [base, 0, size] if action.has(libc::SA_ONSTACK) => base.wrapping_add(size),
         _ => registers.rsp.wrapping_sub(RED_ZONE),
     };
-    let vectors = memory.vector_state(id)?;
+    let mut vectors = memory.vector_state(id)?;
+    vectors.resize(VECTOR_BYTES, 0);
     let vectors_at = top.wrapping_sub(vectors.len() as u64) & !63;
-    memory.write(vectors_at, &vectors)?;
+    memory.write(Address(vectors_at), &vectors)?;
 
     let mut context = [0; CONTEXT_WORDS];
     context[STACK..REGISTERS].copy_from_slice(&stack);
@@ -76,8 +81,8 @@ pub(super) fn push(
         .words(&[action.restorer])
         .words(&context)
         .bytes(&info.encode());
-    let context_at = (vectors_at - frame.len() as u64) & !15;
-    memory.write(context_at - 8, &frame)?;
+    let context_at = vectors_at.wrapping_sub(frame.len() as u64) & !15;
+    memory.write(Address(context_at.wrapping_sub(8)), &frame)?;
 
     *registers = Registers {
         rip: action.handler,
@@ -100,7 +105,7 @@ pub(super) fn push(
 
 /// Restores the state that [`push`] has saved, with the handler's changes.
 pub(super) fn pop(memory: &Memory, id: ThreadId, thread: &mut Thread) -> Outcome<()> {
-    let context: [u64; CONTEXT_WORDS] = memory.words(thread.registers.rsp)?;
+    let context: [u64; CONTEXT_WORDS] = memory.words(Address(thread.registers.rsp))?;
     for (word, register) in context[REGISTERS..]
         .iter()
         .zip(saved(&mut thread.registers))
@@ -109,7 +114,8 @@ pub(super) fn pop(memory: &Memory, id: ThreadId, thread: &mut Thread) -> Outcome
     }
     thread.signal_mask = context[MASK] & !UNBLOCKABLE;
     let mut vectors = memory.vector_state(id)?;
-    memory.read(context[VECTOR_STATE], &mut vectors)?;
+    let length = vectors.len().min(VECTOR_BYTES);
+    memory.read(Address(context[VECTOR_STATE]), &mut vectors[..length])?;
     memory.set_vector_state(id, Some(vectors));
     Ok(())
 }

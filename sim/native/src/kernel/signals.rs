@@ -1,13 +1,11 @@
 //! Raises and delivers signals. A thread gets a signal only at a system call or a fault.
 
-use std::collections::BTreeMap;
-
 use nix::errno::Errno::EINTR;
-use syscalls::Sysno;
 
 use super::call::{Call, Stop, Wait};
+use super::calls::table::{self, NEVER_RESTARTS};
 use super::memory::Record;
-use super::tasks::{Exit, ProcessId, ThreadId};
+use super::tasks::{ChildEvent, Exit, ProcessId, ThreadId};
 use super::{Kernel, scheduler, signal_frame};
 use crate::error::RunnerError;
 
@@ -15,8 +13,9 @@ pub(super) const DEFAULT: u64 = 0;
 pub(super) const IGNORE: u64 = 1;
 pub(super) const UNBLOCKABLE: u64 = bit(libc::SIGKILL) | bit(libc::SIGSTOP);
 
-/// By signal. A signal that is already pending is not queued again.
-pub(super) type PendingSignals = BTreeMap<i32, SignalInfo>;
+/// Real-time signals start here. Any other signal is not queued again while it is pending.
+const FIRST_REAL_TIME: i32 = 32;
+const QUEUED_MAX: usize = 4096;
 
 /// A `sigaction`.
 #[derive(Clone, Copy, Default)]
@@ -28,6 +27,17 @@ pub(crate) struct Action {
 }
 
 impl Action {
+    pub const fn ignores(&self, signal: i32) -> bool {
+        matches!(
+            (self.handler, signal),
+            (IGNORE, _)
+                | (
+                    DEFAULT,
+                    libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT
+                )
+        )
+    }
+
     pub const fn has(&self, flag: i32) -> bool {
         self.flags as i32 & flag != 0
     }
@@ -52,7 +62,7 @@ impl AlternateStack {
     }
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SignalInfo {
     pub signal: i32,
     pub code: i32,
@@ -73,10 +83,12 @@ impl SignalInfo {
         }
     }
 
-    pub fn of_child(child: ProcessId, exit: Exit) -> Self {
-        let (code, status) = match exit {
-            Exit::Status(status) => (libc::CLD_EXITED, status.into()),
-            Exit::Signal(signal) => (libc::CLD_KILLED, signal as u64),
+    pub fn of_child(child: ProcessId, event: ChildEvent) -> Self {
+        let (code, status) = match event {
+            ChildEvent::Ended(Exit::Status(status)) => (libc::CLD_EXITED, status.into()),
+            ChildEvent::Ended(Exit::Signal(signal)) => (libc::CLD_KILLED, signal as u64),
+            ChildEvent::Stopped(signal) => (libc::CLD_STOPPED, signal as u64),
+            ChildEvent::Continued => (libc::CLD_CONTINUED, libc::SIGCONT as u64),
         };
         let mut info = Self::sent_by(child, libc::SIGCHLD, code);
         info.fields[1] = status;
@@ -96,26 +108,109 @@ pub(super) const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
-pub(super) fn raise_alarms(kernel: &mut Kernel) {
-    let now = kernel.now();
-    for process in kernel.tasks.processes.values_mut() {
-        if process.alarm.expire(now) > 0 {
-            let info = SignalInfo {
-                signal: libc::SIGALRM,
-                code: libc::SI_KERNEL,
-                fields: [0; 2],
-            };
-            process.pending.insert(info.signal, info);
-            kernel.scheduler.has_news = true;
+/// Sends a signal to `process`, or to one `thread` of it. Returns whether it was queued.
+pub(super) fn send(
+    kernel: &mut Kernel,
+    process: ProcessId,
+    thread: Option<ThreadId>,
+    info: SignalInfo,
+) -> bool {
+    let receiver = &mut kernel.tasks[process];
+    match info.signal {
+        0 => return false,
+        libc::SIGKILL => receiver.exit = receiver.exit.or(Some(Exit::Signal(libc::SIGKILL))),
+        libc::SIGCONT => {
+            receiver
+                .pending
+                .retain(|other| !(libc::SIGSTOP..=libc::SIGTTOU).contains(&other.signal));
+            if receiver.is_stopped {
+                change_job_state(kernel, process, ChildEvent::Continued);
+            }
         }
+        _ => {}
+    }
+    kernel.scheduler.has_news = true;
+    kernel.tasks[process].signals_received += 1;
+    let pending = match thread.map(|id| kernel.tasks.threads.get_mut(&id)) {
+        Some(Some(thread)) => &mut thread.pending,
+        Some(None) => return false,
+        None => &mut kernel.tasks[process].pending,
+    };
+    let absorbs = |other: &SignalInfo| {
+        other.signal == info.signal && info.signal < FIRST_REAL_TIME
+            || *other == info && info.code == libc::SI_TIMER
+    };
+    let is_queued = !pending.iter().any(absorbs)
+        && (pending.len() < QUEUED_MAX || info.signal < FIRST_REAL_TIME);
+    pending.extend(is_queued.then_some(info));
+    is_queued
+}
+
+/// Sends `signal` to the thread whose call has caused it.
+pub(super) fn send_to_caller(kernel: &mut Kernel, call: &Call, signal: i32) {
+    send(
+        kernel,
+        call.process,
+        Some(call.thread),
+        SignalInfo::sent_by(call.process, signal, libc::SI_USER),
+    );
+}
+
+fn change_job_state(kernel: &mut Kernel, id: ProcessId, event: ChildEvent) {
+    let process = &mut kernel.tasks[id];
+    (process.is_stopped, process.unreported) =
+        (matches!(event, ChildEvent::Stopped(_)), Some(event));
+    kernel.scheduler.has_news = true;
+    if let Some(parent) = process.parent
+        && !kernel.tasks[parent]
+            .action(libc::SIGCHLD)
+            .has(libc::SA_NOCLDSTOP)
+    {
+        send(kernel, parent, None, SignalInfo::of_child(id, event));
     }
 }
 
-/// Removes a signal in `mask` that is pending for `thread` or its process.
+pub(super) fn expire_timers(kernel: &mut Kernel) {
+    let (now, mut expired) = (kernel.now(), Vec::new());
+    for (id, process) in &mut kernel.tasks.processes {
+        for (key, entry) in &mut process.timers {
+            let time = if entry.counts_cpu_time() {
+                process.cpu_time
+            } else {
+                now
+            };
+            if let count @ 1.. = entry.timer.expire(time) {
+                expired.push((*id, *key, *entry, count));
+            }
+        }
+    }
+    for (id, key, mut entry, count) in expired {
+        entry.overruns = if send(kernel, id, entry.thread, entry.info) {
+            count - 1
+        } else {
+            entry.overruns + count
+        };
+        kernel.tasks[id].timers.insert(key, entry);
+    }
+}
+
+/// Returns the signals that are pending for `thread` or its process.
+pub(super) fn pending_mask(kernel: &Kernel, thread: ThreadId) -> u64 {
+    let thread = &kernel.tasks[thread];
+    let pending = thread
+        .pending
+        .iter()
+        .chain(&kernel.tasks[thread.process].pending);
+    pending.fold(0, |mask, info| mask | bit(info.signal))
+}
+
+/// Removes the lowest signal in `mask` that is pending for `thread` or its process.
 pub(super) fn take_pending(kernel: &mut Kernel, thread: ThreadId, mask: u64) -> Option<SignalInfo> {
-    let take = |pending: &mut PendingSignals| {
-        let signal = *pending.keys().find(|signal| mask & bit(**signal) != 0)?;
-        pending.remove(&signal)
+    let take = |pending: &mut Vec<SignalInfo>| {
+        let wanted = (0..pending.len()).filter(|index| mask & bit(pending[*index].signal) != 0);
+        wanted
+            .min_by_key(|index| pending[*index].signal)
+            .map(|index| pending.remove(index))
     };
     let process = kernel.tasks[thread].process;
     take(&mut kernel.tasks[thread].pending).or_else(|| take(&mut kernel.tasks[process].pending))
@@ -131,7 +226,9 @@ pub(super) fn deliver_pending(kernel: &mut Kernel) -> Result<(), RunnerError> {
                 .is_none_or(|it| it.wait != Wait::Uninterruptible)
     });
     for thread in Vec::from_iter(receivers.map(|(id, _)| *id)) {
-        while let Some(info) = take_pending(kernel, thread, !kernel.tasks[thread].signal_mask) {
+        while !kernel.tasks[kernel.tasks[thread].process].is_stopped
+            && let Some(info) = take_pending(kernel, thread, !kernel.tasks[thread].signal_mask)
+        {
             deliver(kernel, thread, info)?;
         }
     }
@@ -154,27 +251,22 @@ pub(super) fn deliver_fault(
 
 fn deliver(kernel: &mut Kernel, thread: ThreadId, info: SignalInfo) -> Result<(), RunnerError> {
     let process = kernel.tasks[thread].process;
-    let action = kernel.tasks[process]
-        .actions
-        .get(&info.signal)
-        .copied()
-        .unwrap_or_default();
+    let action = kernel.tasks[process].action(info.signal);
     let fatal = match (action.handler, info.signal) {
-        (IGNORE, _) | (DEFAULT, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT) => {
-            return Ok(());
-        }
+        _ if action.ignores(info.signal) => return Ok(()),
         (DEFAULT, libc::SIGSTOP..=libc::SIGTTOU) => {
-            return Err(RunnerError::Unsupported("job control".to_owned()));
+            change_job_state(kernel, process, ChildEvent::Stopped(info.signal));
+            return Ok(());
         }
         (DEFAULT, signal) => signal,
         _ => {
-            if let Some(blocked) = kernel.tasks[thread].blocked.take() {
-                interrupt(kernel, blocked.call, &action);
+            if let Some((call, _)) = scheduler::unblock(kernel, thread) {
+                interrupt(kernel, call, &action);
             }
             if action.has(libc::SA_RESETHAND) {
                 kernel.tasks[process].actions.remove(&info.signal);
             }
-            let memory = kernel.tasks[process].memory.clone();
+            let memory = kernel.memory_of(process);
             match signal_frame::push(&memory, thread, &mut kernel.tasks[thread], &action, &info) {
                 Ok(()) => return Ok(()),
                 Err(Stop::Runner(error)) => return Err(error),
@@ -191,30 +283,8 @@ fn deliver(kernel: &mut Kernel, thread: ThreadId, info: SignalInfo) -> Result<()
 
 /// Ends a blocked call for a handler, or makes it start again afterwards, as signal(7) specifies.
 fn interrupt(kernel: &mut Kernel, call: Call, action: &Action) {
-    use Sysno::{
-        epoll_pwait, epoll_pwait2, epoll_wait, pause, poll, ppoll, pselect6, rt_sigsuspend,
-        rt_sigtimedwait, select,
-    };
-    let never_restarts = call.deadline.is_some()
-        || matches!(
-            call.number,
-            epoll_pwait
-                | epoll_pwait2
-                | epoll_wait
-                | pause
-                | poll
-                | ppoll
-                | pselect6
-                | rt_sigsuspend
-                | rt_sigtimedwait
-                | select
-        );
-    let remaining_at = match call.number {
-        Sysno::nanosleep => call.arguments[1],
-        Sysno::clock_nanosleep if call.arguments[1] == 0 => call.arguments[3],
-        _ => 0,
-    };
-    let outcome = if call.transferred > 0 || call.number == Sysno::sched_yield {
+    let never_restarts = call.deadline.is_some() || table::has(call.number, NEVER_RESTARTS);
+    let outcome = if call.transferred > 0 || call.number == syscalls::Sysno::sched_yield {
         Ok(call.transferred as u64)
     } else if action.has(libc::SA_RESTART) && !never_restarts {
         let registers = &mut kernel.tasks[call.thread].registers;
@@ -222,7 +292,8 @@ fn interrupt(kernel: &mut Kernel, call: Call, action: &Action) {
         Err(Stop::NoReturn)
     } else {
         let remaining = call.deadline.unwrap_or(0).saturating_sub(kernel.now());
-        call.output(remaining_at, &Record::new().time(remaining, 1))
+        let (address, unit) = call.remaining_at;
+        call.optional_output(address, &Record::new().time(remaining, unit))
             .and(Err(EINTR.into()))
     };
     scheduler::finish(kernel, call, &outcome);

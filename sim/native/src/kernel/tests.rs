@@ -1,19 +1,16 @@
-//! Drives the kernel without a process: what needs faults, a second machine or an exact interleaving.
+//! Drives the kernel without a process: what needs faults or an exact interleaving.
 
 use std::cell::RefCell;
 use std::fs::File;
-use std::net::SocketAddrV4;
 use std::rc::Rc;
 
-use synod_adapter::{DiskError, DiskOk, FileName};
+use synod_adapter::{DiskError, DiskOk, DiskOp};
 use syscalls::Sysno;
 
-use super::fs::mount;
-use super::fs::tree::Tree;
+use super::arguments::Address;
+use super::fs::{DATA, mount};
 use super::memory::{MILLISECOND, Record};
-use super::net::socket::{Protocol, Socket, State, WINDOW};
-use super::net::{SocketId, address_of};
-use super::platform::{AddressSpace, Clock, Image, Trap};
+use super::platform::{AddressSpace, Image, Platform, Registers, SharedRegion, Trap};
 use super::tasks::ThreadId;
 use super::*;
 
@@ -53,8 +50,12 @@ impl AddressSpace for PlainMemory {
         Ok(Err(Errno::ENOMEM))
     }
 
-    fn is_mapped_at(&self, _: &File, _: u64) -> Result<bool, RunnerError> {
-        Ok(false)
+    fn perform(&self, _: Sysno, _: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+        Ok(Ok(0))
+    }
+
+    fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError> {
+        Ok(Vec::new())
     }
 
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError> {
@@ -70,6 +71,7 @@ impl Platform for Clock {
     fn spawn(
         &self,
         _: &Program,
+        _: Option<File>,
         _: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError> {
         let memory = PlainMemory(RefCell::new(vec![0; 1 << 16]), Image::default());
@@ -81,6 +83,10 @@ impl Platform for Clock {
                 ..Registers::default()
             },
         ))
+    }
+
+    fn cpu_info(&self) -> String {
+        String::new()
     }
 
     fn clock(&self) -> &Clock {
@@ -97,7 +103,24 @@ const PATH: u64 = 8;
 const BUFFER: u64 = 4096;
 const FILE: u64 = 3;
 
+/// Returns a kernel with an empty disk, and a process that has no CPU.
+pub(crate) fn with_process() -> (Kernel, ProcessId) {
+    let mut kernel = Kernel::new(
+        Hardware::new(Clock::default()),
+        layout::new_tree(),
+        Network::new(Node(0), 1),
+        [0; 32],
+    );
+    while !mount::mount(&mut kernel.fs, DATA) {
+        let request = kernel.fs.disk.outgoing.remove(0);
+        kernel.fs.complete(request.id, Ok(DiskOk::Data([].into())));
+    }
+    let process = kernel.start(&Program::default(), DATA).unwrap();
+    (kernel, process)
+}
+
 /// A process with two threads, which has created a file on the disk.
+#[derive(Clone)]
 struct Machine {
     kernel: Kernel,
     memory: Memory,
@@ -106,30 +129,19 @@ struct Machine {
 
 impl Machine {
     fn new(flags: i32) -> Self {
-        let mut fs = FileSystem::new(Tree::default());
-        while !mount::mount(&mut fs) {
-            let (id, _) = fs.disk.outgoing.remove(0);
-            fs.disk.complete(id, Ok(DiskOk::Names(Vec::new())));
-        }
-        let mut kernel = Kernel::new(
-            Box::<Clock>::default(),
-            fs,
-            Network::new(Node(0), 1),
-            [0; 32],
-        );
-        let process = kernel.start(&Program::default()).unwrap();
+        let (kernel, process) = with_process();
         let mut machine = Self {
-            memory: kernel.tasks[process].memory.clone(),
+            memory: kernel.memory_of(process),
             kernel,
             threads: vec![process.first_thread()],
         };
         machine.call(0, Sysno::clone, &[libc::CLONE_THREAD as u64]);
         machine.threads = machine.kernel.tasks.threads_of(process);
-        machine.memory.write(PATH, b"f").unwrap();
+        machine.memory.write(Address(PATH), b"f").unwrap();
         machine.call(
             0,
             Sysno::open,
-            &[PATH, (flags | libc::O_CREAT | libc::O_RDWR) as u64],
+            &[PATH, (flags | libc::O_CREAT | libc::O_RDWR) as u64, 0o600],
         );
         machine.complete(Ok(DiskOk::Done));
         assert_eq!(machine.result(0), Some(Ok(FILE)));
@@ -165,10 +177,10 @@ impl Machine {
 
     /// Completes the newest disk operation, and returns it.
     fn complete(&mut self, result: Result<DiskOk, DiskError>) -> DiskOp {
-        let Some(Effect::Disk(id, op)) = self.kernel.effects.pop() else {
+        let Some(Effect::Disk(DiskRequest { id, op, .. })) = self.kernel.effects.pop() else {
             panic!("no operation is in flight")
         };
-        self.kernel.fs.disk.complete(id, result);
+        self.kernel.fs.complete(id, result);
         self.kernel.scheduler.has_news = true;
         scheduler::wake(&mut self.kernel).unwrap();
         op
@@ -216,21 +228,43 @@ fn a_full_disk_gives_a_short_write_and_then_an_error() {
 }
 
 #[test]
-fn names_follow_the_disk_after_a_failed_removal() {
+fn a_failed_fsync_reaches_each_file_that_was_open_once() {
     let mut machine = Machine::new(0);
-    for (names, expected) in [
-        (Vec::from_iter(FileName::new("f")), Ok(0)),
-        (Vec::new(), Err(Errno::ENOENT)),
-    ] {
-        machine.call(0, Sysno::unlink, &[PATH]);
-        machine.complete(Err(DiskError::Io));
-        assert_eq!(machine.complete(Err(DiskError::Io)), DiskOp::List);
-        machine.kernel.platform.clock().advance(10 * MILLISECOND);
-        assert_eq!(machine.result(0), None);
-        machine.complete(Ok(DiskOk::Names(names)));
-        assert_eq!(machine.result(0), Some(Err(Errno::EIO)));
-        assert_eq!(machine.call(0, Sysno::access, &[PATH]), Some(expected));
-    }
+    let earlier = machine.call(0, Sysno::open, &[PATH]).unwrap().unwrap();
+    machine.call(0, Sysno::fsync, &[FILE]);
+    machine.complete(Err(DiskError::Io));
+    let later = machine.call(0, Sysno::open, &[PATH]).unwrap().unwrap();
+    let results = [FILE, later, earlier, earlier].map(|file| {
+        machine.call(0, Sysno::fsync, &[file]);
+        machine.complete(Ok(DiskOk::Done));
+        machine.result(0).unwrap()
+    });
+    assert_eq!(results, [Ok(0), Ok(0), Err(Errno::EIO), Ok(0)]);
+}
+
+#[test]
+fn sync_waits_until_the_disk_works() {
+    let mut machine = Machine::new(0);
+    machine.call(0, Sysno::sync, &[]);
+    machine.complete(Err(DiskError::Io));
+    machine.kernel.clock().advance(10 * MILLISECOND);
+    assert_eq!(machine.result(0), None);
+    assert_eq!(machine.complete(Ok(DiskOk::Done)), DiskOp::SyncDir);
+    assert_eq!(machine.result(0), Some(Ok(0)));
+}
+
+#[test]
+fn a_clone_continues_a_blocked_call_on_its_own() {
+    let mut original = Machine::new(0);
+    original.call(0, Sysno::pipe, &[BUFFER]);
+    original.call(0, Sysno::read, &[FILE + 1, BUFFER, 3]);
+    let mut clone = original.clone();
+    clone.call(1, Sysno::write, &[FILE + 2, BUFFER, 5]);
+    original.call(1, Sysno::close, &[FILE + 2]);
+    assert_eq!(
+        [clone.result(0), original.result(0)],
+        [Some(Ok(3)), Some(Ok(0))]
+    );
 }
 
 #[test]
@@ -267,7 +301,10 @@ fn a_handler_interrupts_a_wait_or_restarts_it() {
         let (mut machine, signal, handler) = (Machine::new(0), libc::SIGUSR1 as u64, 777);
         machine
             .memory
-            .write(BUFFER, &Record::new().words(&[handler, flags as u64]))
+            .write(
+                Address(BUFFER),
+                &Record::new().words(&[handler, flags as u64]),
+            )
             .unwrap();
         machine.call(0, Sysno::rt_sigaction, &[signal, BUFFER]);
         assert_eq!(
@@ -324,7 +361,7 @@ fn no_arguments_make_the_kernel_panic() {
         machine
             .memory
             .write(
-                BUFFER,
+                Address(BUFFER),
                 &Record::new().words(&[(); 8].map(|()| values[pick(values.len())])),
             )
             .unwrap();
@@ -354,64 +391,4 @@ fn no_arguments_make_the_kernel_panic() {
         }
     }
     assert!(finished > 10_000, "{finished}");
-}
-
-fn deliver(machines: &mut [Network; 2]) {
-    while let Some(sender) = machines.iter_mut().find(|it| !it.outgoing.is_empty()) {
-        let (to, segment) = sender.outgoing.remove(0);
-        let frame = crate::frames::encode(&segment, Default::default());
-        machines[usize::from(to.0)].receive(crate::frames::decode(&frame).unwrap());
-    }
-}
-
-/// Connects two machines before their session opens, and returns the two ends.
-fn connected() -> ([Network; 2], SocketId, SocketId) {
-    let mut machines = [0, 1].map(|node| Network::new(Node(node), 2));
-    let [client, listener] = machines
-        .each_mut()
-        .map(|it| it.add(Socket::new(Protocol::Tcp)));
-    let address = SocketAddrV4::new(address_of(Node(1)), 80);
-    machines[1]
-        .bind(listener, address)
-        .and_then(|()| machines[1].listen(listener))
-        .unwrap();
-    machines[0].connect(client, address).unwrap();
-    deliver(&mut machines);
-    assert_eq!(machines[0][client].state, State::Connecting);
-    machines[0].on_session_opened(Node(1));
-    machines[1].on_session_opened(Node(0));
-    deliver(&mut machines);
-    let server = machines[1][listener].backlog[0];
-    (machines, client, server)
-}
-
-#[test]
-fn a_sender_waits_for_a_receiver_that_does_not_read() {
-    let (mut machines, client, server) = connected();
-    machines[0].write(client, vec![0; WINDOW]);
-    deliver(&mut machines);
-    assert_eq!(machines[0][client].room(), Err(Errno::EAGAIN));
-    let wakeups = machines[0][client].wakeups.writers;
-    machines[1].read(server, WINDOW / 2).unwrap();
-    deliver(&mut machines);
-    assert_eq!(
-        (
-            machines[0][client].room(),
-            machines[0][client].wakeups.writers
-        ),
-        (Ok(WINDOW / 2), wakeups + 1)
-    );
-}
-
-#[test]
-fn the_end_of_a_session_resets_its_connections_after_their_data() {
-    let (mut machines, client, server) = connected();
-    machines[0].write(client, b"last".to_vec());
-    deliver(&mut machines);
-    machines[1].on_session_closed(Node(0));
-    let reads = [(); 3].map(|()| machines[1].read(server, 10));
-    assert_eq!(
-        reads,
-        [Ok(b"last".to_vec()), Err(Errno::ECONNRESET), Ok(Vec::new())]
-    );
 }

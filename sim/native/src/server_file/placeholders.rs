@@ -52,7 +52,7 @@ pub(crate) fn fill(template: &str, mut value: impl FnMut(&str) -> String) -> Str
 }
 
 /// Returns the absolute path of the program `name` in a server file in `folder`.
-pub(super) fn find_program(name: &str, folder: &Path) -> Option<PathBuf> {
+pub(crate) fn find_program(name: &str, folder: &Path) -> Option<PathBuf> {
     #[expect(
         clippy::disallowed_methods,
         reason = "the binary is an input of the run"

@@ -78,6 +78,12 @@ fn problem_of(error: &toml::de::Error) -> Problem {
         &quoted[..],
         error.span(),
     ) {
+        (Some((_, "key")), [name, ..], Some(place)) if is_top_level(name) => Problem::at(
+            place,
+            format!("`{name}` is not a known key here"),
+            "unknown key",
+            "this is a top-level key; move it above the first [table]",
+        ),
         (Some((_, noun)), [name, known @ ..], Some(place)) => unknown(place, noun, name, known),
         (_, _, Some(place)) if message.ends_with("an array of length 2") => Problem::at(
             place,
@@ -87,6 +93,11 @@ fn problem_of(error: &toml::de::Error) -> Problem {
         ),
         _ => Problem::from_toml(error),
     }
+}
+
+fn is_top_level(key: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(crate::SCHEMA)
+        .is_ok_and(|schema| schema["properties"].get(key).is_some())
 }
 
 fn unknown(place: Range<usize>, noun: &str, name: &str, known: &[&str]) -> Problem {
@@ -281,6 +292,8 @@ impl Validator<'_> {
         for it in [&file.command]
             .into_iter()
             .chain(&file.setup)
+            .chain(&file.bootstrap)
+            .chain(&file.ready)
             .chain(&file.client.command)
             .chain(file.files.values())
             .chain(file.env.values())

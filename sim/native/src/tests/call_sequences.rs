@@ -57,12 +57,14 @@ pub fn files(seed: u64) {
         "d/e/a name that is far longer than 23 bytes@x.snap",
         "./b",
         "a/a",
+        "d/../b",
+        "b/",
     ];
     let (mut dice, mut files) = (Dice(ChaCha8Rng::seed_from_u64(seed)), Vec::<File>::new());
     fs::create_dir_all("d/e").unwrap();
     for _ in 0..CALLS {
         let (path, other) = (dice.pick(&paths), dice.pick(&paths));
-        match dice.below(30) {
+        match dice.below(33) {
             0..5 => {
                 let flags = dice.pick(&[
                     OFlag::O_RDWR,
@@ -106,6 +108,12 @@ pub fn files(seed: u64) {
                         .map(|it| std::collections::BTreeSet::from_iter(it.flatten().map(entry))),
                 );
             }
+            12 => show(format!("link {path} {other}"), fs::hard_link(path, other)),
+            13 => show(
+                format!("symlink {path} {other}"),
+                std::os::unix::fs::symlink(path, other),
+            ),
+            14 => show(format!("readlink {path}"), fs::read_link(path)),
             _ if files.is_empty() => {}
             _ => use_file(&mut dice, &mut files),
         }

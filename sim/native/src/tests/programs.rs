@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -25,6 +26,13 @@ fn main() {
         ("files", seed) => call_sequences::files(seed.parse().unwrap()),
         ("sockets", seed) => call_sequences::sockets(seed.parse().unwrap()),
         ("blocking", _) => blocking(),
+        ("cpu", _) => println!(
+            "> avx2: {}, rdrand: {}, rdseed: {}",
+            is_x86_feature_detected!("avx2"),
+            is_x86_feature_detected!("rdrand"),
+            is_x86_feature_detected!("rdseed")
+        ),
+        ("spin", _) => spin(),
         ("race", _) => race(),
         ("durability", _) => durability(),
         ("port", port) => {
@@ -90,6 +98,18 @@ fn blocking() {
     signals.thread_block().unwrap();
     raise(Signal::SIGUSR1).unwrap();
     println!("> signal: {:?}", signals.wait());
+}
+
+fn spin() {
+    static IS_RELEASED: AtomicBool = AtomicBool::new(false);
+    thread::spawn(|| {
+        thread::sleep(Duration::from_millis(10));
+        IS_RELEASED.store(true, Ordering::SeqCst);
+    });
+    while !IS_RELEASED.load(Ordering::SeqCst) {
+        std::hint::spin_loop();
+    }
+    println!("> released");
 }
 
 fn race() {

@@ -6,6 +6,8 @@
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, BPF_W};
 use syscalls::Sysno;
 
+use crate::kernel::platform::Registers;
+
 /// The size of a `sock_filter`.
 pub(super) const INSTRUCTION_BYTES: usize = 8;
 
@@ -17,31 +19,41 @@ const ARGUMENTS: u32 = 16;
 
 const X86_64: u32 = 0xc000_003e;
 
-/// Returns the program. `injected` is the address after the runner's own `syscall` instruction.
-pub(super) fn program(injected: u64) -> Vec<u8> {
+/// Returns the program. `injected` is the address after the runner's own `syscall` instruction. If it
+/// `stops_allocations`, the tracer sees their failures.
+pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     let call = |number: Sysno| (NUMBER, BPF_JEQ, number as u32);
-    let advice = |advice: i32| (ARGUMENTS + 2 * 8, BPF_JEQ, advice as u32);
+    let third = |value: i32| (ARGUMENTS + 2 * 8, BPF_JEQ, value as u32);
     let is_anonymous = (ARGUMENTS + 3 * 8, BPF_JSET, libc::MAP_ANONYMOUS as u32);
     // A call is allowed if it passes all tests of one rule.
-    let rules: [&[(u32, u32, u32)]; 8] = [
+    let rules: &[&[(u32, u32, u32)]] = &[
         &[
             (ADDRESS, BPF_JEQ, injected as u32),
             (ADDRESS + 4, BPF_JEQ, (injected >> 32) as u32),
         ],
         &[call(Sysno::brk)],
-        &[call(Sysno::mprotect)],
-        &[call(Sysno::mremap)],
         &[call(Sysno::munmap)],
-        &[call(Sysno::mmap), is_anonymous],
-        &[call(Sysno::madvise), advice(libc::MADV_DONTNEED)],
-        &[call(Sysno::madvise), advice(libc::MADV_WIPEONFORK)],
+        &[call(Sysno::mprotect), third(libc::PROT_NONE)],
+        &[call(Sysno::mprotect), third(libc::PROT_READ)],
+        &[
+            call(Sysno::mprotect),
+            third(libc::PROT_READ | libc::PROT_EXEC),
+        ],
+        &[call(Sysno::madvise), third(libc::MADV_DONTNEED)],
+        &[call(Sysno::madvise), third(libc::MADV_WIPEONFORK)],
+        &[call(Sysno::madvise), third(libc::MADV_KEEPONFORK)],
     ];
+    let allocations: [&[(u32, u32, u32)]; 2] =
+        [&[call(Sysno::mremap)], &[call(Sysno::mmap), is_anonymous]];
     let mut bytes = Vec::new();
     let mut emit = |code: u32, skip_if_false: usize, operand: u32| {
         bytes.extend([code as u8, 0, 0, skip_if_false as u8]);
         bytes.extend(operand.to_le_bytes());
     };
-    for rule in rules {
+    for &rule in rules
+        .iter()
+        .chain(allocations.iter().filter(|_| !stops_allocations))
+    {
         let tests = [rule, &[(ARCHITECTURE, BPF_JEQ, X86_64)]].concat();
         for (index, (offset, test, operand)) in tests.iter().enumerate() {
             emit(BPF_LD | BPF_W | BPF_ABS, 0, *offset);
@@ -51,4 +63,11 @@ pub(super) fn program(injected: u64) -> Vec<u8> {
     }
     emit(BPF_RET, 0, libc::SECCOMP_RET_TRACE);
     bytes
+}
+
+/// Returns the call at which a process has stopped, if only `stops_allocations` has made it stop.
+pub(super) fn allocation(registers: &Registers) -> Option<Sysno> {
+    let is_anonymous = registers.r10 & libc::MAP_ANONYMOUS as u64 != 0;
+    Sysno::new(registers.orig_rax as usize)
+        .filter(|number| *number == Sysno::mremap || *number == Sysno::mmap && is_anonymous)
 }

@@ -1,5 +1,5 @@
 //! The crate's only `unsafe` code: what a child does before `execve`, the register sets that `nix` does
-//! not wrap, and the mapping of the shared clock.
+//! not wrap, the tracer's own `cpuid`, and the mapping of the shared clock.
 
 use std::fs::File;
 use std::io;
@@ -7,10 +7,11 @@ use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::ptr::null_mut;
+use std::sync::OnceLock;
 
 use nix::errno::Errno;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use nix::sys::signal::{SigSet, Signal};
+use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
 use nix::sys::{prctl, ptrace};
 use nix::unistd::{Pid, getpid, getppid};
 
@@ -18,6 +19,8 @@ use crate::error::RunnerError;
 use crate::kernel::memory::PAGE;
 use crate::kernel::platform::{Clock, Registers, STACK_BYTES};
 
+const ARCH_GET_CPUID: u64 = 0x1011;
+pub(super) const ARCH_SET_CPUID: u64 = 0x1012;
 const NT_X86_XSTATE: usize = 0x202;
 /// More than the `xsave` area of any current CPU, which takes 11 KiB with AMX.
 const VECTOR_STATE_MAX: usize = 16 << 10;
@@ -140,6 +143,41 @@ pub(super) fn fault(pid: Pid) -> nix::Result<(i32, u64)> {
     let info = ptrace::getsiginfo(pid)?;
     // SAFETY: Linux has initialised the whole union, and the pointer is used only as a number.
     Ok((info.si_code, unsafe { info.si_addr() } as u64))
+}
+
+/// The action that [`on_own_fault`] has replaced.
+static PREVIOUS_ACTION: OnceLock<nix::Result<SigAction>> = OnceLock::new();
+
+fn control_cpuid(operation: u64, is_allowed: bool) -> i64 {
+    // SAFETY: neither operation takes a pointer.
+    unsafe { libc::syscall(libc::SYS_arch_prctl, operation, u64::from(is_allowed)) }
+}
+
+/// Makes `cpuid` fault in this thread as it does in its tracees, until the thread next executes it.
+///
+/// Linux otherwise writes an MSR at each switch between the two, which adds a quarter to the cost of a
+/// traced call in a virtual machine.
+pub(super) fn fault_on_cpuid() {
+    let action = SigAction::new(
+        SigHandler::Handler(on_own_fault),
+        SaFlags::SA_ONSTACK,
+        SigSet::empty(),
+    );
+    // SAFETY: the handler only reads an initialised static and makes system calls.
+    let install = || unsafe { sigaction(Signal::SIGSEGV, &action) };
+    if PREVIOUS_ACTION.get_or_init(install).is_ok() {
+        control_cpuid(ARCH_SET_CPUID, false);
+    }
+}
+
+/// Lets the faulting instruction run again: first with `cpuid` allowed, and then under the previous action.
+extern "C" fn on_own_fault(_: libc::c_int) {
+    if control_cpuid(ARCH_GET_CPUID, false) == 0 {
+        control_cpuid(ARCH_SET_CPUID, true);
+    } else if let Some(Ok(previous)) = PREVIOUS_ACTION.get() {
+        // SAFETY: this action was installed before.
+        let _ = unsafe { sigaction(Signal::SIGSEGV, previous) };
+    }
 }
 
 /// A [`Clock`] in a page that tracees map too.

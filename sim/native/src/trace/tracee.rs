@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::rc::Rc;
@@ -19,17 +18,27 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
+use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
-use super::{filter, sys, vdso};
+use super::{cpu, filter, memory_use, sys, vdso};
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
-use crate::kernel::platform::{AddressSpace, Image, Program, Registers, Trap, USER};
+use crate::kernel::platform::{AddressSpace, Image, Program, Registers, SharedRegion, Trap, USER};
 use crate::kernel::tasks::ThreadId;
+use crate::kernel::text::to_host;
 
 /// The value of `cs` in a 64-bit program.
 const LONG_MODE: u64 = 0x33;
 /// The bit of `eflags` that a fault sets.
 const RESUME_FLAG: u64 = 1 << 16;
+
+/// The bit that a single step sets.
+const TRAP_FLAG: u64 = 1 << 8;
+/// The CPU time between two looks at a running process.
+const TICK: Duration = Duration::from_millis(10);
+const HIDDEN_TRAPS_MAX: usize = 1_000_000;
+const CPUID: [u8; 2] = [0x0f, 0xa2];
+const AT_MINSIGSTKSZ: u64 = 51;
 
 pub(super) struct Tracee {
     pid: Pid,
@@ -49,21 +58,34 @@ impl Tracee {
     /// Starts `program`, and returns its first registers.
     pub fn spawn(
         program: &Program,
+        content: Option<File>,
         clock: &File,
         random: [u8; 16],
         spin_limit: Duration,
     ) -> Result<(Self, Registers), RunnerError> {
-        let mut command = Command::new(&program.path);
+        // The path is on the new stack, so it must not depend on the runner's descriptors.
+        let mut command = Command::new(to_host(if content.is_some() {
+            "/proc/self/fd/1"
+        } else {
+            &program.path
+        }));
         if let Some((name, arguments)) = program.arguments.split_first() {
-            command.arg0(name).args(arguments);
+            command
+                .arg0(to_host(name))
+                .args(arguments.iter().map(|word| to_host(word)));
         }
         command
             .env_clear()
-            .envs(&program.environment)
+            .envs(
+                program
+                    .environment
+                    .iter()
+                    .map(|(name, value)| (to_host(name), to_host(value))),
+            )
             .process_group(0);
         command
             .stdin(clock.try_clone()?)
-            .stdout(Stdio::null())
+            .stdout(content.map_or_else(Stdio::null, Stdio::from))
             .stderr(Stdio::null());
         let mut tracee = Self::adopt(sys::spawn_traced(&mut command)?, spin_limit)?;
         let options = Options::PTRACE_O_EXITKILL
@@ -81,6 +103,10 @@ impl Tracee {
                 .to_string(),
             auxiliary_vector: tracee.rewrite_auxiliary_vector(registers.rsp, random)?,
         };
+        if cpu::is_fixed() {
+            tracee.inject(Sysno::arch_prctl, [sys::ARCH_SET_CPUID, 0, 0, 0, 0, 0])??;
+            sys::fault_on_cpuid();
+        }
         tracee.install_filter()?;
         tracee.start_cpu_timer()?;
         Ok((tracee, registers))
@@ -121,7 +147,7 @@ impl Tracee {
         Ok(ptrace::write(self.pid, entry, original)?)
     }
 
-    /// Replaces the vDSO, the user and the random bytes that Linux has put on the new `stack`.
+    /// Replaces the vDSO, the user, the CPU and the random bytes that Linux has put on the new `stack`.
     fn rewrite_auxiliary_vector(
         &self,
         stack: u64,
@@ -138,6 +164,9 @@ impl Tracee {
             match key {
                 libc::AT_SYSINFO_EHDR => value = VDSO_PAGE,
                 libc::AT_UID..=libc::AT_EGID => value = USER.into(),
+                libc::AT_HWCAP => value = cpu::cpuid(1, 0)[3].into(),
+                libc::AT_HWCAP2 => value = 0,
+                AT_MINSIGSTKSZ => value = PAGE,
                 libc::AT_RANDOM => self.write(value, &random)?,
                 _ => {}
             }
@@ -151,7 +180,7 @@ impl Tracee {
     }
 
     fn install_filter(&self) -> Result<(), RunnerError> {
-        let program = filter::program(INJECTOR + 2);
+        let program = filter::program(INJECTOR + 2, memory_use::address_space_limit().is_some());
         let header = [
             (program.len() / filter::INSTRUCTION_BYTES) as u64,
             SCRATCH_PAGE + 16,
@@ -175,9 +204,12 @@ impl Tracee {
         Ok(())
     }
 
-    /// Makes the process stop with `SIGPROF` after each second of CPU time, which reveals a spin.
+    /// Makes the process stop with `SIGPROF` after each [`TICK`], which reveals a spin or a growing heap.
     fn start_cpu_timer(&self) -> Result<(), RunnerError> {
-        self.write(SCRATCH_PAGE, &Record::new().words(&[1, 0, 1, 0]))?;
+        self.write(
+            SCRATCH_PAGE,
+            &Record::new().words(&[0, TICK.as_micros() as u64].repeat(2)),
+        )?;
         self.inject(
             Sysno::setitimer,
             [libc::ITIMER_PROF as u64, SCRATCH_PAGE, 0, 0, 0, 0],
@@ -218,44 +250,129 @@ impl Tracee {
         // Linux then skips the call at which the process has stopped.
         registers.orig_rax = u64::MAX;
         sys::set_registers(self.pid, registers)?;
-        let mut seconds = 0;
+        let mut ticks = 0;
         let trap = loop {
             ptrace::cont(self.pid, None)?;
-            match self.wait()? {
-                WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => break Trap::Call,
-                WaitStatus::Stopped(_, Signal::SIGPROF)
-                    if Duration::from_secs(seconds) >= self.spin_limit =>
-                {
-                    let address = sys::registers(self.pid)?.rip;
-                    return Err(RunnerError::Spin { seconds, address });
-                }
-                WaitStatus::Stopped(_, Signal::SIGPROF) => seconds += 1,
-                WaitStatus::Stopped(
-                    _,
-                    signal @ (Signal::SIGSEGV
-                    | Signal::SIGBUS
-                    | Signal::SIGILL
-                    | Signal::SIGFPE
-                    | Signal::SIGTRAP),
-                ) => {
-                    let (code, address) = sys::fault(self.pid)?;
-                    break Trap::Fault {
-                        signal: signal as i32,
-                        code,
-                        address,
-                    };
-                }
-                _ => {}
+            let status = self.wait()?;
+            let trap = if let WaitStatus::Stopped(_, Signal::SIGPROF) = status {
+                ticks += 1;
+                self.on_tick(ticks)?
+            } else {
+                self.trap_of(status)?
+            };
+            if let Some(trap) = trap {
+                break trap;
             }
         };
-        *registers = sys::registers(self.pid)?;
-        registers.eflags &= !RESUME_FLAG;
+        *registers = self.registers()?;
+        if trap == Trap::Call {
+            // `syscall` has copied the flags.
+            registers.r11 &= !TRAP_FLAG;
+        }
         if trap == Trap::Call && (registers.rip as i64) < 0 {
             return Err(RunnerError::Unsupported(
                 "the legacy vsyscall page".to_owned(),
             ));
         }
         Ok(trap)
+    }
+
+    fn registers(&self) -> nix::Result<Registers> {
+        sys::registers(self.pid).map(|registers| Registers {
+            eflags: registers.eflags & !RESUME_FLAG,
+            ..registers
+        })
+    }
+
+    fn trap_of(&self, status: WaitStatus) -> nix::Result<Option<Trap>> {
+        use Signal::{SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP};
+        Ok(match status {
+            WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_SECCOMP) => Some(Trap::Call),
+            WaitStatus::Stopped(_, signal @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGTRAP)) => {
+                let (code, address) = sys::fault(self.pid)?;
+                Some(Trap::Fault {
+                    signal: signal as i32,
+                    code,
+                    address,
+                })
+            }
+            _ => None,
+        })
+    }
+
+    /// Examines a process that has had this many `ticks` since its last trap.
+    fn on_tick(&self, ticks: u32) -> Result<Option<Trap>, RunnerError> {
+        memory_use::check_resident_size(self.pid)?;
+        let is_overdue = TICK * ticks > self.spin_limit;
+        if !is_overdue && !ticks.is_power_of_two() || ticks == 1 {
+            return Ok(None);
+        }
+        let registers = self.registers()?;
+        match spin::try_preempt(registers, is_overdue, || self.step())? {
+            None if is_overdue => Err(RunnerError::Spin {
+                seconds: self.spin_limit.as_secs(),
+                address: registers.rip,
+            }),
+            trap => Ok(trap),
+        }
+    }
+
+    fn step(&self) -> Result<Step, RunnerError> {
+        loop {
+            ptrace::step(self.pid, None)?;
+            match self.trap_of(self.wait()?)? {
+                Some(Trap::Fault {
+                    signal: libc::SIGTRAP,
+                    code,
+                    ..
+                }) if code != libc::SI_KERNEL => {
+                    return Ok(Step::Done(Box::new(self.registers()?)));
+                }
+                Some(trap) => return Ok(Step::Trapped(trap)),
+                None => {}
+            }
+        }
+    }
+
+    /// Handles a trap that only some hosts cause, and that the kernel therefore must not see.
+    fn handle_hidden(&self, trap: Trap, registers: &mut Registers) -> Result<bool, RunnerError> {
+        let mut code = [0; 2];
+        match (trap, filter::allocation(registers)) {
+            (Trap::Call, Some(number)) => {
+                registers.rax = self
+                    .allocate(number, registers.arguments())?
+                    .unwrap_or_else(|error| -(error as i64) as u64)
+            }
+            (
+                Trap::Fault {
+                    signal: libc::SIGSEGV,
+                    code: libc::SI_KERNEL,
+                    ..
+                },
+                _,
+            ) if self.read(registers.rip, &mut code).is_ok() && code == CPUID => {
+                [registers.rax, registers.rbx, registers.rcx, registers.rdx] =
+                    cpu::cpuid(registers.rax as u32, registers.rcx as u32).map(u64::from);
+                registers.rip += CPUID.len() as u64;
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Injects a call that takes address space. A limit of the host must not look like the program's failure.
+    fn allocate(
+        &self,
+        number: Sysno,
+        arguments: [u64; 6],
+    ) -> Result<nix::Result<u64>, RunnerError> {
+        let result = self.inject(number, arguments)?;
+        let limit = (result == Err(Errno::ENOMEM))
+            .then(memory_use::address_space_limit)
+            .flatten();
+        limit.map_or(Ok(result), |bytes| {
+            Err(RunnerError::AddressSpaceLimit(bytes))
+        })
     }
 
     fn wait(&self) -> Result<WaitStatus, RunnerError> {
@@ -316,7 +433,17 @@ impl AddressSpace for Tracee {
 
     fn run(&self, thread: ThreadId, registers: &mut Registers) -> Result<Trap, RunnerError> {
         self.load(thread)?;
-        self.resume(registers)
+        // A loop around `cpuid` must not escape the limit on spins.
+        for _ in 0..HIDDEN_TRAPS_MAX {
+            let trap = self.resume(registers)?;
+            if !self.handle_hidden(trap, registers)? {
+                return Ok(trap);
+            }
+        }
+        Err(RunnerError::Spin {
+            seconds: self.spin_limit.as_secs(),
+            address: registers.rip,
+        })
     }
 
     fn vector_state(&self, thread: ThreadId) -> Result<Vec<u8>, RunnerError> {
@@ -349,23 +476,17 @@ impl AddressSpace for Tracee {
         };
         let descriptor = self.inject(Sysno::open, [SCRATCH_PAGE, access as u64, 0, 0, 0, 0])??;
         arguments[4] = descriptor;
-        let address = self.inject(Sysno::mmap, arguments)?;
+        let address = self.allocate(Sysno::mmap, arguments)?;
         self.inject(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
         Ok(address)
     }
 
-    fn is_mapped_at(&self, file: &File, address: u64) -> Result<bool, RunnerError> {
-        let inode = file.metadata()?.ino().to_string();
-        let holds = |line: &str| {
-            let mut fields = line
-                .split([' ', '-'])
-                .map(|it| u64::from_str_radix(it, 16).ok());
-            (fields.next().flatten()..fields.next().flatten()).contains(&Some(address))
-                && line.split(' ').nth(4) == Some(&inode)
-        };
-        Ok(std::fs::read_to_string(format!("/proc/{}/maps", self.pid))?
-            .lines()
-            .any(holds))
+    fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+        self.inject(number, arguments)
+    }
+
+    fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError> {
+        Ok(memory_use::shared_regions(self.pid)?)
     }
 
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError> {

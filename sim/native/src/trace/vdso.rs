@@ -28,7 +28,10 @@ const NAMES: &[u8] = b"\0__vdso_clock_gettime\0";
 const CLOCK_GETTIME: &[&[u8]] = &[
     &[0x48, 0xb9], &CLOCK_PAGE.to_le_bytes(), //   mov rcx, CLOCK_PAGE
     &[0x83, 0xff, 0x07],                      //   cmp edi, CLOCK_BOOTTIME
-    &[0x77, 0x2e],                            //   ja call
+    &[0x77, 0x36],                            //   ja call
+    &[0x8d, 0x47, 0xfe],                      //   lea eax, [rdi - CLOCK_PROCESS_CPUTIME_ID]
+    &[0x83, 0xf8, 0x01],                      //   cmp eax, 1
+    &[0x76, 0x2e],                            //   jbe call
     &[0x48, 0xff, 0x49, 0x10],                //   dec [rcx + readings_left]
     &[0x7e, 0x28],                            //   jle call
     &[0x48, 0x83, 0x01, 50],                  //   add [rcx + monotonic], 50

@@ -1,30 +1,33 @@
 //! Calls on open regular files, other than reads and writes.
 
-use nix::errno::Errno::{EACCES, EAGAIN, EBADF, EINVAL, ENODEV, ENXIO, EOPNOTSUPP, ESPIPE};
+use nix::errno::Errno::{EAGAIN, EBADF, EFBIG, EINVAL, ENODEV, ENXIO, EOPNOTSUPP, ESPIPE};
+use synod_adapter::DiskOp;
 
-use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Outcome, Wait};
+use crate::kernel::arguments::{Address, Fd};
+use crate::kernel::call::{Call, Outcome, Wait, require};
 use crate::kernel::descriptors::Object;
 use crate::kernel::fs::content;
+use crate::kernel::fs::inode::{InodeId, Kind, Volume};
 use crate::kernel::fs::locks::{Lock, LockOwner, WHOLE_FILE};
-use crate::kernel::fs::mapping::Mapping;
-use crate::kernel::fs::tree::InodeId;
+use crate::kernel::fs::lookup::{FileArgument, check_writable};
+use crate::kernel::fs::sync::SyncRequest;
 use crate::kernel::memory::Record;
+use crate::kernel::{Kernel, signals};
 
-pub(super) fn seek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let [descriptor, offset, origin, ..] = call.arguments;
-    let id = kernel.pin(call, descriptor)?;
-    let file = &mut kernel.files[id];
-    let length = match &file.object {
-        Object::Inode(inode) => kernel
-            .fs
-            .wait_for_turn(*inode)
-            .map(|()| kernel.fs.tree[*inode].length)?,
-        Object::Host(file) => file.metadata.len(),
-        Object::Socket(_) | Object::Pipe(..) | Object::Log => return Err(ESPIPE.into()),
-        _ => return Ok(0),
-    };
-    let position = match origin as i32 {
+pub(super) fn lseek(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    fd: Fd,
+    offset: i64,
+    whence: i32,
+) -> Outcome {
+    let id = kernel.pin(call, fd)?;
+    let (file, offset) = (&mut kernel.files[id], offset as u64);
+    let inode = file.inode().ok_or(ESPIPE)?;
+    kernel.fs.wait_for_turn(inode)?;
+    let length = kernel.fs.tree[inode].length;
+    let position = match whence {
+        _ if matches!(kernel.fs.tree[inode].kind, Kind::Device(_)) => 0,
         libc::SEEK_DATA | libc::SEEK_HOLE if offset >= length => return Err(ENXIO.into()),
         libc::SEEK_SET | libc::SEEK_DATA => offset,
         libc::SEEK_CUR => file.position.wrapping_add(offset),
@@ -37,70 +40,127 @@ pub(super) fn seek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(position)
 }
 
-pub(super) fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.pin(call, call.arguments[0])?;
-    match kernel.files[id].object {
-        Object::Inode(inode) => start_fsync(kernel, inode),
-        Object::Host(_) => Ok(0),
-        _ => Err(EINVAL.into()),
-    }
+pub(super) fn fsync(kernel: &mut Kernel, call: &mut Call, fd: Fd) -> Outcome {
+    let file = kernel.pin(call, fd)?;
+    let inode = kernel.files[file].inode().ok_or(EINVAL)?;
+    require(
+        !matches!(kernel.fs.tree[inode].kind, Kind::Device(_)),
+        EINVAL,
+    )?;
+    call.syncs.push(SyncRequest {
+        inode,
+        file: Some(file),
+        bytes: None,
+    });
+    Ok(0)
 }
 
-/// Starts an fsync, for which the call waits after its handler has finished.
-pub(super) fn start_fsync(kernel: &mut Kernel, inode: InodeId) -> Outcome {
-    if let Some(error) = kernel
+pub(super) fn sync(kernel: &mut Kernel) -> Outcome {
+    if kernel
         .fs
         .tree
-        .mappings
-        .get_mut(&inode)
-        .and_then(|it| it.error.take())
+        .inodes
+        .find(|inode| inode.volume == Volume::Disk)
+        .is_some()
     {
-        return Err(error.into());
-    }
-    if let Some(name) = kernel.fs.tree[inode].disk_name {
-        kernel.fs.disk.start_fsync(name)?;
+        kernel.fs.disk.insist(DiskOp::SyncDir, None)?;
     }
     Ok(0)
 }
 
-/// Returns the inode of the call's descriptor, if that is open for writing.
-fn writable_inode(kernel: &mut Kernel, call: &mut Call) -> Outcome<Option<InodeId>> {
-    let id = kernel.pin(call, call.arguments[0])?;
-    Ok(match kernel.files[id].object {
-        Object::Inode(inode) if kernel.files[id].is_writable() => Some(inode),
-        _ => None,
-    })
+pub(super) fn syncfs(kernel: &mut Kernel, call: &mut Call, fd: Fd) -> Outcome {
+    let file = kernel.pin(call, fd)?;
+    if kernel.files[file]
+        .inode()
+        .is_some_and(|inode| kernel.fs.tree[inode].volume == Volume::Disk)
+    {
+        kernel.fs.disk.perform(DiskOp::SyncDir, None)??;
+    }
+    Ok(0)
 }
 
-pub(super) fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let length = call.arguments[1];
-    let inode = writable_inode(kernel, call)?
-        .filter(|_| length as i64 >= 0)
-        .ok_or(EINVAL)?;
+pub(super) fn advise(kernel: &mut Kernel, call: &mut Call, fd: Fd) -> Outcome {
+    let file = kernel.pin(call, fd)?;
+    kernel.files[file].inode().ok_or(ESPIPE)?;
+    Ok(0)
+}
+
+/// Returns the caller's `RLIMIT_FSIZE`, which must allow `length`.
+pub(super) fn size_limit(kernel: &mut Kernel, call: &Call, length: u64) -> Outcome {
+    let [limit, _] = kernel.tasks[call.process].limits[libc::RLIMIT_FSIZE as usize];
+    if length > limit {
+        signals::send_to_caller(kernel, call, libc::SIGXFSZ);
+        return Err(EFBIG.into());
+    }
+    Ok(limit)
+}
+
+fn resize(kernel: &mut Kernel, call: &Call, inode: InodeId, length: i64) -> Outcome {
+    let length = u64::try_from(length).map_err(|_| EINVAL)?;
+    if length > kernel.fs.tree[inode].length {
+        size_limit(kernel, call, length)?;
+    }
     content::resize(&mut kernel.fs, inode, length).map(|()| 0)
 }
 
-pub(super) fn allocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let [_, mode, offset, length, ..] = call.arguments;
-    let inode = writable_inode(kernel, call)?;
-    if (offset as i64) < 0 || length as i64 <= 0 {
-        return Err(EINVAL.into());
-    }
-    let inode = inode.ok_or(EBADF)?;
-    let end = kernel.fs.tree[inode].length.max(offset + length);
-    match mode as i32 {
-        0 => content::resize(&mut kernel.fs, inode, end).map(|()| 0),
+pub(super) fn ftruncate(kernel: &mut Kernel, call: &mut Call, fd: Fd, length: i64) -> Outcome {
+    let file = kernel.pin(call, fd)?;
+    require(kernel.files[file].is_writable(), EINVAL)?;
+    resize(
+        kernel,
+        call,
+        kernel.files[file].inode().ok_or(EINVAL)?,
+        length,
+    )
+}
+
+pub(super) fn truncate(
+    kernel: &mut Kernel,
+    call: &Call,
+    file: FileArgument,
+    length: i64,
+) -> Outcome {
+    let inode = file.find(kernel, call)?.inode().ok_or(EINVAL)?;
+    check_writable(kernel, call, inode, "")?;
+    kernel.fs.tree[inode].permits(libc::W_OK)?;
+    resize(kernel, call, inode, length)
+}
+
+pub(super) fn fallocate(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    fd: Fd,
+    mode: i32,
+    offset: i64,
+    length: i64,
+) -> Outcome {
+    let file = kernel.pin(call, fd)?;
+    require(offset >= 0 && length > 0, EINVAL)?;
+    require(kernel.files[file].is_writable(), EBADF)?;
+    let inode = kernel.files[file].inode().ok_or(ESPIPE)?;
+    require(kernel.fs.tree[inode].is_file(), ENODEV)?;
+    let end = offset.checked_add(length).ok_or(EFBIG)?;
+    match mode {
+        0 => resize(
+            kernel,
+            call,
+            inode,
+            end.max(kernel.fs.tree[inode].length as i64),
+        ),
         libc::FALLOC_FL_KEEP_SIZE => Ok(0),
-        mode => kernel.refuse(format!("mode {mode} of `fallocate`"), EOPNOTSUPP),
+        _ => kernel.refuse(call, format!("mode {mode} of `fallocate`"), EOPNOTSUPP),
     }
 }
 
-/// `flock`.
-pub(super) fn lock_whole(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let (id, operation) = (
-        kernel.pin(call, call.arguments[0])?,
-        call.arguments[1] as i32,
-    );
+pub(super) fn flock(kernel: &mut Kernel, call: &mut Call, fd: Fd, operation: i32) -> Outcome {
+    require(
+        matches!(
+            operation & !libc::LOCK_NB,
+            libc::LOCK_SH | libc::LOCK_EX | libc::LOCK_UN
+        ),
+        EINVAL,
+    )?;
+    let id = kernel.pin(call, fd)?;
     let Object::Inode(inode) = kernel.files[id].object else {
         return Ok(0);
     };
@@ -122,9 +182,14 @@ pub(super) fn lock_whole(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 }
 
 /// The lock commands of `fcntl`.
-pub(super) fn lock_range(kernel: &mut Kernel, call: &mut Call, command: i32) -> Outcome {
-    let [descriptor, _, request, ..] = call.arguments;
-    let id = kernel.pin(call, descriptor)?;
+pub(super) fn lock_range(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    fd: Fd,
+    command: i32,
+    request: Address,
+) -> Outcome {
+    let id = kernel.pin(call, fd)?;
     let (file, unlocked) = (&kernel.files[id], (libc::F_UNLCK as u16).to_le_bytes());
     let is_query = matches!(command, libc::F_GETLK | libc::F_OFD_GETLK);
     let Object::Inode(inode) = file.object else {
@@ -192,53 +257,4 @@ fn encode_lock(lock: &Lock) -> Record {
     Record::new()
         .words(&[lock.is_exclusive.into(), lock.bytes.start, length])
         .ints(&[process])
-}
-
-/// `mmap` of a file. Linux itself maps anonymous memory.
-pub(super) fn map(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let [address, length, access, flags, descriptor, offset] = call.arguments;
-    let id = kernel.pin(call, descriptor)?;
-    let stores = flags as i32 & libc::MAP_SHARED != 0 && access as i32 & libc::PROT_WRITE != 0;
-    let arguments = [
-        address,
-        length,
-        access,
-        flags & !(libc::MAP_POPULATE | libc::MAP_LOCKED) as u64,
-        0,
-        offset,
-    ];
-    let file = &kernel.files[id];
-    let inode = match &file.object {
-        _ if !file.is_readable() || stores && !file.is_writable() => return Err(EACCES.into()),
-        Object::Host(host) => return Ok(call.memory.map(&host.file, false, arguments)??),
-        Object::Inode(inode) if !kernel.fs.tree[*inode].is_directory() => *inode,
-        _ => return kernel.refuse("`mmap` of a device".to_owned(), ENODEV),
-    };
-    let mapping = match kernel.fs.tree.mappings.remove(&inode) {
-        Some(mapping) => mapping,
-        None => {
-            let content = content::read_all(&mut kernel.fs, inode)?;
-            Mapping::new(kernel.platform.memory_file()?, &content)?
-        }
-    };
-    let mapping = kernel.fs.tree.mappings.entry(inode).or_insert(mapping);
-    let address = call.memory.map(&mapping.copy, stores, arguments)??;
-    if stores {
-        mapping.allow_stores()?;
-    }
-    Ok(address)
-}
-
-/// `msync`.
-pub(super) fn sync_mapping(kernel: &mut Kernel, call: &Call) -> Outcome {
-    let [address, _, flags, ..] = call.arguments;
-    if flags as i32 & libc::MS_SYNC == 0 {
-        return Ok(0);
-    }
-    for (inode, mapping) in &kernel.fs.tree.mappings {
-        if call.memory.is_mapped_at(&mapping.copy, address)? {
-            return start_fsync(kernel, *inode);
-        }
-    }
-    Ok(0)
 }

@@ -1,210 +1,204 @@
 //! Calls that describe files and list directories.
 
-use std::fs::Metadata;
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use nix::errno::Errno::{EINVAL, ENOTDIR, EROFS};
 
-use nix::errno::Errno::{EACCES, EFAULT, EINVAL, ENOENT, ENOTDIR, EROFS};
-
-use super::paths::{self, PathAt};
-use super::system;
-use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Outcome};
+use crate::kernel::arguments::{Address, Fd};
+use crate::kernel::call::{Call, Outcome, require};
 use crate::kernel::descriptors::Object;
-use crate::kernel::fs::tree::InodeId;
-use crate::kernel::fs::{DirectoryEntry, Location, host};
+use crate::kernel::fs::inode::{Kind, Volume};
+use crate::kernel::fs::lookup::{self, FileArgument, Target};
 use crate::kernel::memory::{PAGE, Record, SECOND};
 use crate::kernel::platform::USER;
+use crate::kernel::{Kernel, text};
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Device {
-    Tree = 1,
-    Host,
-    Other,
-}
+/// The device numbers of the files that have no inode in the tree.
+const PIPES: u32 = 14;
+const OTHER_FILES: u32 = 15;
 
+#[derive(Default)]
 struct Status {
-    device: Device,
+    device: u32,
     inode: u64,
     mode: u32,
     links: u32,
+    /// The major and the minor number of a device file.
+    represents: [u32; 2],
     length: u64,
-    modified: u64,
+    /// The times of the last access, modification and change, each in seconds and nanoseconds.
+    times: [[u64; 2]; 3],
 }
 
 impl Status {
-    const fn other(kind: u32, inode: u64, length: usize) -> Self {
-        Self {
-            device: Device::Other,
-            inode,
-            mode: kind | 0o666,
-            links: 1,
-            length: length as u64,
-            modified: 0,
-        }
-    }
-
-    /// The time is the real one, because runtimes compare it with that in their caches.
-    fn of_host(path: &Path, metadata: &Metadata) -> Self {
-        Self {
-            device: Device::Host,
-            inode: host::inode_of(path),
-            mode: metadata.mode(),
-            links: 1,
-            length: if metadata.is_dir() {
-                PAGE
+    fn of(kernel: &mut Kernel, call: &Call, file: FileArgument) -> Outcome<Self> {
+        let id = match file.find(kernel, call)? {
+            Target::Inode(id) => id,
+            Target::Open(file) => {
+                let (device, inode, mode) = match kernel.files[file].object {
+                    Object::Pipe(pipe) => (PIPES, pipe.0, libc::S_IFIFO | 0o600),
+                    Object::Socket(_) | Object::LocalSocket(_) => {
+                        (OTHER_FILES, file.0, libc::S_IFSOCK | 0o777)
+                    }
+                    Object::Input | Object::Log(_) => (OTHER_FILES, file.0, libc::S_IFCHR | 0o666),
+                    _ => (OTHER_FILES, file.0, 0o600),
+                };
+                return Ok(Self {
+                    device,
+                    inode,
+                    mode,
+                    links: 1,
+                    ..Self::default()
+                });
+            }
+        };
+        let (tree, inode) = (&kernel.fs.tree, &kernel.fs.tree[id]);
+        // A count of 1 means that the number of subdirectories is unknown.
+        let counts_subdirectories = inode.is_directory()
+            && inode.links > 0
+            && inode.host_path.is_none()
+            && inode.volume != Volume::Proc;
+        let subdirectories = inode
+            .children()
+            .filter(|(_, child)| tree[*child].is_directory());
+        let split = |time: i128| {
+            [
+                time.div_euclid(SECOND.into()) as u64,
+                time.rem_euclid(SECOND.into()) as u64,
+            ]
+        };
+        Ok(Self {
+            device: inode.volume as u32,
+            inode: tree.number_of(id),
+            mode: inode.mode(),
+            links: if counts_subdirectories {
+                2 + subdirectories.count() as u32
             } else {
-                metadata.len()
+                inode.links
             },
-            modified: if metadata.is_dir() {
+            represents: if let Kind::Device(device) = inode.kind {
+                [1, device as u32]
+            } else {
+                [0; 2]
+            },
+            length: if inode.volume == Volume::Proc {
                 0
             } else {
-                (metadata.mtime() as u64).wrapping_mul(SECOND)
+                inode.length
             },
-        }
+            times: [inode.accessed, inode.modified, inode.changed]
+                .map(|time| split(time.unwrap_or(kernel.started_at.into()))),
+        })
     }
 
-    fn of_inode(kernel: &Kernel, id: InodeId) -> Self {
-        let inode = &kernel.fs.tree[id];
-        let (kind, length) = if inode.is_directory() {
-            (libc::S_IFDIR, PAGE)
-        } else {
-            (libc::S_IFREG, inode.length)
-        };
-        let modified = if inode.modified == 0 {
-            kernel.started_at
-        } else {
-            inode.modified
-        };
-        Self {
-            device: Device::Tree,
-            inode: id.0,
-            mode: kind | inode.permissions,
-            links: inode.links,
-            length,
-            modified,
-        }
-    }
-
-    /// Describes the file at `path`, or its descriptor if the path is null.
-    fn of(kernel: &Kernel, call: &Call, path: PathAt, flags: i32) -> Outcome<Self> {
-        if path.1 == 0 || flags & libc::AT_EMPTY_PATH != 0 && call.memory.array(path.1)? == [0] {
-            let id = kernel.tasks[call.process].descriptors.get(path.0)?;
-            return Ok(match &kernel.files[id].object {
-                Object::Inode(inode) => Self::of_inode(kernel, *inode),
-                Object::Host(file) => Self::of_host(&file.path, &file.metadata),
-                Object::Socket(_) => Self::other(libc::S_IFSOCK, id.0, 0),
-                Object::Pipe(..) => Self::other(libc::S_IFIFO, id.0, 0),
-                _ => Self::other(libc::S_IFCHR, id.0, 0),
-            });
-        }
-        let path = match kernel.fs.locate(&path.absolute(kernel, call)?, false)? {
-            Location::Tree(place) => return Ok(Self::of_inode(kernel, place.inode.ok_or(ENOENT)?)),
-            Location::Host(path) => path,
-        };
-        let other = |kind, length| Ok(Self::other(kind, host::inode_of(path.as_ref()), length));
-        if paths::device(&path).is_some() {
-            other(libc::S_IFCHR, 0)
-        } else if let Some(bytes) = system::generated_file(kernel, call, &path) {
-            other(libc::S_IFREG, bytes.len())
-        } else if flags & libc::AT_SYMLINK_NOFOLLOW != 0
-            && let Ok(target) = host::read_link(&path)
-        {
-            other(libc::S_IFLNK, target.len())
-        } else {
-            let (path, metadata) = host::resolve(&path)?;
-            Ok(Self::of_host(&path, &metadata))
-        }
+    const fn blocks(&self) -> u64 {
+        self.length.next_multiple_of(PAGE) / 512
     }
 }
 
-pub(super) fn stat(kernel: &Kernel, call: &Call, path: PathAt, buffer: u64, flags: i32) -> Outcome {
-    // Rust's standard library probes for `statx` with a null path, which glibc passes on to this call.
-    if path.1 == 0 && flags & libc::AT_EMPTY_PATH == 0 {
-        return Err(EFAULT.into());
-    }
-    let it = Status::of(kernel, call, path, flags)?;
+pub(super) fn stat(
+    kernel: &mut Kernel,
+    call: &Call,
+    file: FileArgument,
+    buffer: Address,
+) -> Outcome {
+    let status = Status::of(kernel, call, file)?;
+    let [major, minor] = status.represents;
     let record = Record::new()
-        .words(&[it.device as u64, it.inode, it.links.into()])
-        .ints(&[it.mode, USER, USER, 0])
-        .words(&[0, it.length, PAGE, it.length.div_ceil(512)])
-        .bytes(&Record::new().time(it.modified, 1).repeat(3));
+        .words(&[status.device.into(), status.inode, status.links.into()])
+        .ints(&[status.mode, USER, USER, 0])
+        .words(&[
+            libc::makedev(major, minor),
+            status.length,
+            PAGE,
+            status.blocks(),
+        ])
+        .words(status.times.as_flattened());
     call.output(buffer, &record.pad_to(size_of::<libc::stat>() as u64))
 }
 
-pub(super) fn access(kernel: &Kernel, call: &Call, path: PathAt, wanted: u64) -> Outcome {
-    match Status::of(kernel, call, path, 0)? {
-        it if it.device == Device::Host && wanted as i32 & libc::W_OK != 0 => Err(EROFS.into()),
-        it if it.mode & 0o111 == 0 && wanted as i32 & libc::X_OK != 0 => Err(EACCES.into()),
-        _ => Ok(0),
-    }
-}
-
-pub(super) fn set_permissions(
+pub(super) fn statx(
     kernel: &mut Kernel,
     call: &Call,
-    path: PathAt,
-    mode: u64,
+    file: FileArgument,
+    buffer: Address,
 ) -> Outcome {
-    let status = Status::of(kernel, call, path, 0)?;
-    match status.device {
-        Device::Tree => kernel.fs.tree[InodeId(status.inode)].permissions = mode as u32 & 0o7777,
-        Device::Host => return paths::refuse_change(kernel, "a file's permissions"),
-        Device::Other => {}
+    const BASIC_FIELDS: u32 = 0x7ff;
+    let status = Status::of(kernel, call, file)?;
+    let [accessed, modified, changed] = status.times;
+    let record = Record::new()
+        .ints(&[
+            BASIC_FIELDS,
+            PAGE as u32,
+            0,
+            0,
+            status.links,
+            USER,
+            USER,
+            status.mode,
+        ])
+        .words(&[status.inode, status.length, status.blocks(), 0])
+        .words([accessed, [0; 2], changed, modified].as_flattened())
+        .ints(&status.represents)
+        .ints(&[0, status.device]);
+    call.output(buffer, &record.pad_to(256))
+}
+
+pub(super) fn access(kernel: &mut Kernel, call: &Call, file: FileArgument, rights: i32) -> Outcome {
+    require((0..8).contains(&rights), EINVAL)?;
+    if let Some(inode) = file
+        .find(kernel, call)?
+        .inode()
+        .map(|id| &kernel.fs.tree[id])
+    {
+        require(
+            rights & libc::W_OK == 0
+                || !inode.is_read_only()
+                || matches!(inode.kind, Kind::Device(_)),
+            EROFS,
+        )?;
+        inode.permits(rights)?;
     }
     Ok(0)
 }
 
-/// `statfs`. It always describes an ext4 of 64 GiB that is half full.
-pub(super) fn describe_file_system(kernel: &Kernel, call: &Call, path: PathAt) -> Outcome {
-    Status::of(kernel, call, path, 0)?;
-    let (blocks, inodes, name_max) = (1 << 24, 1 << 20, 255);
-    let words = [
-        libc::EXT4_SUPER_MAGIC as u64,
-        PAGE,
-        blocks,
-        blocks / 2,
-        blocks / 2,
-        inodes,
-        inodes / 2,
-        0,
-        name_max,
-        PAGE,
-    ];
-    call.output(
-        call.arguments[1],
-        &Record::new()
-            .words(&words)
-            .pad_to(size_of::<libc::statfs>() as u64),
-    )
+pub(super) fn statfs(
+    kernel: &mut Kernel,
+    call: &Call,
+    file: FileArgument,
+    buffer: Address,
+) -> Outcome {
+    let is_proc = Status::of(kernel, call, file)?.device == Volume::Proc as u32;
+    let kind = if is_proc {
+        libc::PROC_SUPER_MAGIC
+    } else {
+        libc::EXT4_SUPER_MAGIC
+    };
+    let (blocks, inodes, name_max, flags_are_valid) = (1 << 24, 1 << 20, 255, 0x20);
+    let record = Record::new()
+        .words(&[kind as u64, PAGE, blocks, blocks / 2, blocks / 2])
+        .words(&[inodes, inodes / 2, 0, name_max, PAGE, flags_are_valid]);
+    call.output(buffer, &record.pad_to(size_of::<libc::statfs>() as u64))
 }
 
-/// `getdents64`.
-pub(super) fn list(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(super) fn getdents64(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    fd: Fd,
+    buffer: Address,
+    size: u32,
+) -> Outcome {
     const NAME_OFFSET: usize = 19;
-    let [descriptor, buffer, limit, ..] = call.arguments;
-    let id = kernel.pin(call, descriptor)?;
-    let file = &mut kernel.files[id];
-    if file.position == 0 {
-        let entries = match &file.object {
-            Object::Inode(inode) if kernel.fs.tree[*inode].is_directory() => {
-                kernel.fs.tree.list(*inode)
-            }
-            Object::Host(directory) => directory.list()?,
-            _ => return Err(ENOTDIR.into()),
-        };
-        let dots = [".", ".."].map(|name| DirectoryEntry {
-            name: name.to_owned(),
-            inode: 1,
-            kind: libc::DT_DIR,
-        });
-        file.listing = dots.into_iter().chain(entries).collect();
+    let id = kernel.pin(call, fd)?;
+    if kernel.files[id].position == 0 || kernel.files[id].listing.is_empty() {
+        kernel.files[id].listing =
+            lookup::list(kernel, call, kernel.files[id].inode().ok_or(ENOTDIR)?)?;
     }
+    let file = &mut kernel.files[id];
     let mut records = Record::new();
     while let Some(entry) = file.listing.get(file.position as usize) {
-        let length = (NAME_OFFSET + entry.name.len() + 1).next_multiple_of(8);
+        let name = text::encode(&entry.name);
+        let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
         let end = (records.len() + length) as u64;
-        if end > limit & 0xffff_ffff {
+        if end > size.into() {
             records.first().ok_or(EINVAL)?;
             break;
         }
@@ -213,7 +207,7 @@ pub(super) fn list(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             .words(&[entry.inode, file.position])
             .shorts(&[length as u16])
             .bytes(&[entry.kind])
-            .bytes(entry.name.as_bytes())
+            .bytes(&name)
             .pad_to(end);
     }
     call.output(buffer, &records).map(|_| records.len() as u64)

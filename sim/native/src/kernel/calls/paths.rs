@@ -1,242 +1,275 @@
 //! Calls that open, create, rename and remove by path.
 
 use nix::errno::Errno::{
-    EEXIST, EINVAL, EISDIR, ENOENT, ENOTDIR, EOPNOTSUPP, EPERM, ERANGE, EROFS,
+    EEXIST, EINVAL, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOTDIR, ENXIO, EOPNOTSUPP, EPERM, ERANGE,
+    EXDEV,
 };
-use rand_chacha::rand_core::Rng;
 
-use super::system;
-use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Outcome, unsupported};
-use crate::kernel::descriptors::Object;
-use crate::kernel::fs::host::{self, HostFile};
-use crate::kernel::fs::tree::Inode;
-use crate::kernel::fs::{Location, Place, components, content, names};
+use crate::kernel::arguments::{Address, Fd, Text};
+use crate::kernel::call::{Call, Outcome, Wait, require};
+use crate::kernel::descriptors::{Object, OpenFileId};
+use crate::kernel::fs::inode::{Device, Inode, InodeId, Kind, Volume};
+use crate::kernel::fs::lookup::{FileArgument, Intent, PathAt, check_writable};
+use crate::kernel::fs::{content, host, names, proc};
+use crate::kernel::pipe::{Pipe, READER, WRITER};
+use crate::kernel::{Kernel, text};
 
-const OWN_EXECUTABLE: &str = "/proc/self/exe";
-
-/// The descriptor of a directory, and the address of a path that may be relative to it.
-#[derive(Clone, Copy)]
-pub(super) struct PathAt(pub u64, pub u64);
-
-impl PathAt {
-    /// Returns the absolute path, after following a link in `/proc/self`.
-    pub fn absolute(self, kernel: &Kernel, call: &Call) -> Outcome<String> {
-        let path = self.joined(kernel, call)?;
-        Ok(follow_own_link(kernel, call, &path).unwrap_or(path))
-    }
-
-    fn joined(self, kernel: &Kernel, call: &Call) -> Outcome<String> {
-        let path = call.memory.string(self.1)?;
-        match path.chars().next() {
-            None => Err(ENOENT.into()),
-            Some('/') => Ok(path),
-            Some(_) => Ok(format!("{}/{path}", of_descriptor(kernel, call, self.0)?)),
-        }
-    }
-
-    /// Resolves a path that the caller wants to change.
-    fn place(self, kernel: &mut Kernel, call: &Call) -> Outcome<Place> {
-        match kernel.fs.locate(&self.absolute(kernel, call)?, true)? {
-            Location::Tree(place) => Ok(place),
-            Location::Host(path) => refuse_change(kernel, &path),
-        }
-    }
-}
-
-fn follow_own_link(kernel: &Kernel, call: &Call, path: &str) -> Option<String> {
-    if path == OWN_EXECUTABLE {
-        return Some(call.memory.image().executable.clone());
-    }
-    let rest = path.strip_prefix("/proc/self/fd/")?;
-    let (number, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    Some(of_descriptor(kernel, call, number.parse().ok()?).ok()? + rest)
-}
-
-/// Returns the path of an open file, or the working directory for `AT_FDCWD`.
-pub(super) fn of_descriptor(kernel: &Kernel, call: &Call, descriptor: u64) -> Outcome<String> {
-    let process = &kernel.tasks[call.process];
-    if descriptor as i32 == libc::AT_FDCWD {
-        return Ok(process.working_directory.clone());
-    }
-    match &kernel.files[process.descriptors.get(descriptor)?].object {
-        Object::Inode(inode) => Ok(kernel.fs.tree.path_of(*inode).ok_or(ENOENT)?),
-        Object::Host(file) => Ok(file.path.display().to_string()),
-        _ => Err(ENOTDIR.into()),
-    }
-}
-
-pub(super) fn refuse_change<T>(kernel: &mut Kernel, path: &str) -> Outcome<T> {
-    kernel.refuse(
-        format!(
-            "to change {path}, which belongs to the host; a server keeps its files in {{data}}"
-        ),
-        EROFS,
-    )
-}
-
-pub(super) fn device(path: &str) -> Option<Object> {
-    match path {
-        "/dev/null" | "/dev/stdin" => Some(Object::Null),
-        "/dev/zero" => Some(Object::Zero),
-        "/dev/random" | "/dev/urandom" => Some(Object::Random),
-        "/dev/stdout" | "/dev/stderr" | "/proc/self/fd/1" | "/proc/self/fd/2" => Some(Object::Log),
-        _ => None,
-    }
-}
-
-/// Gives a new inode its permissions and its time.
-fn stamped(kernel: &Kernel, call: &Call, inode: Inode, mode: u64) -> Inode {
-    let permissions = mode as u32 & 0o7777 & !kernel.tasks[call.process].umask;
-    Inode {
-        permissions,
-        modified: kernel.platform.clock().wall(),
-        ..inode
-    }
-}
-
-pub(super) fn open(
-    kernel: &mut Kernel,
-    call: &Call,
-    path: PathAt,
-    flags: i32,
-    mode: u64,
-) -> Outcome {
-    let has = |flag: i32| flags & flag == flag;
-    let writes = flags & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) != 0;
-    if has(libc::O_TMPFILE) {
-        return kernel.refuse("`O_TMPFILE`".to_owned(), EOPNOTSUPP);
-    }
-    let object = match kernel.fs.locate(&path.absolute(kernel, call)?, writes)? {
-        Location::Host(path) => {
-            match (device(&path), system::generated_file(kernel, call, &path)) {
-                (Some(device), _) => device,
-                _ if writes => return refuse_change(kernel, &path),
-                (_, Some(bytes)) => Object::Inode(kernel.fs.tree.add(Inode::file(bytes))),
-                _ => match HostFile::open(&path)? {
-                    file if has(libc::O_DIRECTORY) && !file.metadata.is_dir() => {
-                        return Err(ENOTDIR.into());
-                    }
-                    file => Object::Host(file),
-                },
-            }
-        }
-        Location::Tree(place) => Object::Inode(match place.inode {
-            None if has(libc::O_CREAT) => {
-                let inode = stamped(kernel, call, Inode::file(Vec::new()), mode);
-                names::create(&mut kernel.fs, &place, inode, 0)?
-            }
-            None => return Err(ENOENT.into()),
-            Some(_) if has(libc::O_CREAT | libc::O_EXCL) => return Err(EEXIST.into()),
-            Some(id) => match kernel.fs.tree[id].is_directory() {
-                true if writes => return Err(EISDIR.into()),
-                false if has(libc::O_DIRECTORY) => return Err(ENOTDIR.into()),
-                false if has(libc::O_TRUNC) => {
-                    content::resize(&mut kernel.fs, id, 0).map(|()| id)?
-                }
-                _ => id,
-            },
-        }),
-    };
-    kernel.open(call, object, flags)
-}
-
-pub(super) fn make_directory(
+pub(super) fn openat(
     kernel: &mut Kernel,
     call: &mut Call,
     path: PathAt,
-    mode: u64,
+    mut flags: i32,
+    mode: u32,
 ) -> Outcome {
-    let place = match kernel.fs.locate(&path.absolute(kernel, call)?, true)? {
-        Location::Tree(place) => place,
-        Location::Host(path) if host::resolve(&path).is_ok() => return Err(EEXIST.into()),
-        Location::Host(path) => return refuse_change(kernel, &path),
+    if let Some(fifo) = call.file {
+        return wait_for_other_end(kernel, call, fifo, flags);
+    }
+    if flags & libc::O_PATH != 0 {
+        flags &= libc::O_PATH | libc::O_CLOEXEC | libc::O_DIRECTORY | libc::O_NOFOLLOW;
+    }
+    let has = |flag: i32| flags & flag == flag;
+    let (writes, is_exclusive) = (
+        flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0,
+        has(libc::O_CREAT | libc::O_EXCL),
+    );
+    let intent = match (
+        has(libc::O_NOFOLLOW) || is_exclusive,
+        writes || has(libc::O_CREAT),
+    ) {
+        (false, false) => Intent::Follow,
+        (true, false) => Intent::NoFollow,
+        (false, true) if has(libc::O_CREAT) => Intent::Create,
+        (false, true) => Intent::Write,
+        (true, true) => Intent::Change,
     };
-    let inode = stamped(kernel, call, Inode::directory(), mode);
-    let nonce = *call.nonce.get_or_insert_with(|| kernel.random.next_u64());
-    names::create(&mut kernel.fs, &place, inode, nonce).map(|_| 0)
+    kernel.tasks[call.process].free_descriptor(Fd(0))?;
+    let (place, new_file) = (
+        path.place(kernel, call, intent)?,
+        Inode::file("").with_permissions(mode),
+    );
+    require(!place.has_slash || !has(libc::O_CREAT), EISDIR)?;
+    let Some(id) = place.inode else {
+        require(has(libc::O_CREAT), ENOENT)?;
+        let id = names::create(kernel, call, &place, new_file)?;
+        return kernel.open(call, Object::Inode(id), flags);
+    };
+    let inode = &kernel.fs.tree[id];
+    require(!is_exclusive, EEXIST)?;
+    require(inode.is_directory() || !has(libc::O_DIRECTORY), ENOTDIR)?;
+    match inode.kind {
+        _ if has(libc::O_PATH) => return kernel.open(call, Object::Inode(id), flags),
+        Kind::Directory(_) if has(libc::O_TMPFILE) && inode.volume == Volume::Memory => {
+            let inode = names::stamped(kernel, call, new_file, Volume::Memory);
+            let id = kernel.fs.tree.inodes.add(inode);
+            return kernel.open(call, Object::Inode(id), flags);
+        }
+        Kind::Directory(_) if has(libc::O_TMPFILE) => {
+            return kernel.refuse(call, "`O_TMPFILE`", EOPNOTSUPP);
+        }
+        Kind::Directory(_) if writes || has(libc::O_CREAT) => return Err(EISDIR.into()),
+        Kind::Descriptor(file) if !has(libc::O_NOFOLLOW) => {
+            return reopen(kernel, call, file, flags);
+        }
+        Kind::Symlink(_) | Kind::Descriptor(_) => return Err(ELOOP.into()),
+        Kind::Socket | Kind::Device(Device::Terminal) => return Err(ENXIO.into()),
+        Kind::File(_) if writes => check_writable(kernel, call, id, "")?,
+        _ => {}
+    }
+    let inode = &mut kernel.fs.tree[id];
+    inode.permits(
+        if has(libc::O_WRONLY) { 0 } else { libc::R_OK } | if writes { libc::W_OK } else { 0 },
+    )?;
+    inode.host_file = host::file_of(inode)?;
+    match inode.kind {
+        Kind::Fifo(_) => return open_fifo(kernel, call, id, flags),
+        Kind::File(_) if has(libc::O_TRUNC) => content::resize(&mut kernel.fs, id, 0)?,
+        _ => {}
+    }
+    kernel.open(call, Object::Inode(id), flags)
 }
 
-pub(super) fn remove(kernel: &mut Kernel, call: &Call, path: PathAt, flags: i32) -> Outcome {
-    let place = path.place(kernel, call)?;
-    names::remove(&mut kernel.fs, &place, flags & libc::AT_REMOVEDIR != 0).map(|()| 0)
+/// Opens the object of `file` through `/proc/PID/fd`.
+fn reopen(kernel: &mut Kernel, call: &Call, file: OpenFileId, flags: i32) -> Outcome {
+    match &kernel.files[file].object {
+        object @ (Object::Pipe(_) | Object::Input | Object::Log(_)) => {
+            kernel.open(call, object.clone(), flags)
+        }
+        _ => Err(ENXIO.into()),
+    }
 }
 
-pub(super) fn rename(
+fn open_fifo(kernel: &mut Kernel, call: &mut Call, id: InodeId, flags: i32) -> Outcome {
+    let inode = &mut kernel.fs.tree[id];
+    let pipe = match inode.kind {
+        Kind::Fifo(Some(pipe)) => pipe,
+        _ => {
+            inode.opens += 1;
+            kernel.pipes.add(Pipe::new(Some(id)))
+        }
+    };
+    inode.kind = Kind::Fifo(Some(pipe));
+    let file = *call.file.insert(kernel.add_file(Object::Pipe(pipe), flags));
+    kernel.scheduler.has_news = true;
+    wait_for_other_end(kernel, call, file, flags)
+}
+
+/// Finishes the opening of a FIFO, as fifo(7) describes.
+fn wait_for_other_end(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    file: OpenFileId,
+    flags: i32,
+) -> Outcome {
+    if let Object::Pipe(pipe) = kernel.files[file].object {
+        let (pipe, other) = (
+            &kernel.pipes[pipe],
+            if flags & libc::O_WRONLY == 0 {
+                WRITER
+            } else {
+                READER
+            },
+        );
+        // The other end may have come and gone.
+        let is_alone = *call.saved.get_or_insert(pipe.opened[other]) == pipe.opened[other]
+            && pipe.ends[other] == 0;
+        if is_alone && flags & libc::O_NONBLOCK == 0 {
+            return Err(Wait::Event.into());
+        }
+        require(!is_alone || other == WRITER, ENXIO)?;
+    }
+    kernel.install(call, file, Fd(0), flags)
+}
+
+fn create(kernel: &mut Kernel, call: &mut Call, path: PathAt, inode: Inode) -> Outcome {
+    let place = path.place(kernel, call, Intent::Change)?;
+    names::create(kernel, call, &place, inode).map(|_| 0)
+}
+
+pub(super) fn mkdirat(kernel: &mut Kernel, call: &mut Call, path: PathAt, mode: u32) -> Outcome {
+    create(
+        kernel,
+        call,
+        path,
+        Inode::directory().with_permissions(mode & 0o1777),
+    )
+}
+
+pub(super) fn mknodat(kernel: &mut Kernel, call: &mut Call, path: PathAt, mode: u32) -> Outcome {
+    let inode = match mode & libc::S_IFMT {
+        0 | libc::S_IFREG => Inode::file("").with_permissions(mode),
+        libc::S_IFIFO => Inode::new(Kind::Fifo(None), mode),
+        libc::S_IFSOCK => Inode::new(Kind::Socket, mode),
+        _ => return Err(EPERM.into()),
+    };
+    create(kernel, call, path, inode)
+}
+
+pub(super) fn symlinkat(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    target: Text,
+    path: PathAt,
+) -> Outcome {
+    let target = call.memory.string(target.0)?;
+    require(!target.is_empty(), ENOENT)?;
+    require(target.len() < libc::PATH_MAX as usize, ENAMETOOLONG)?;
+    create(kernel, call, path, Inode::symlink(target))
+}
+
+pub(super) fn linkat(
+    kernel: &mut Kernel,
+    call: &Call,
+    from: PathAt,
+    to: PathAt,
+    flags: i32,
+) -> Outcome {
+    let flags = if flags & libc::AT_SYMLINK_FOLLOW == 0 {
+        flags | libc::AT_SYMLINK_NOFOLLOW
+    } else {
+        flags
+    };
+    let inode = FileArgument::Path(from, flags)
+        .find(kernel, call)?
+        .inode()
+        .ok_or(EXDEV)?;
+    let place = to.place(kernel, call, Intent::Change)?;
+    names::link(kernel, call, inode, &place).map(|()| 0)
+}
+
+pub(super) fn unlinkat(kernel: &mut Kernel, call: &Call, path: PathAt, flags: i32) -> Outcome {
+    require(flags & !libc::AT_REMOVEDIR == 0, EINVAL)?;
+    let place = path.place(kernel, call, Intent::Change)?;
+    names::remove(kernel, call, &place, flags != 0).map(|()| 0)
+}
+
+pub(super) fn renameat2(
     kernel: &mut Kernel,
     call: &Call,
     from: PathAt,
     to: PathAt,
     flags: u32,
 ) -> Outcome {
-    let (from, to) = (from.place(kernel, call)?, to.place(kernel, call)?);
-    match flags {
-        libc::RENAME_NOREPLACE if from.inode.and(to.inode).is_some() => Err(EEXIST.into()),
-        0 | libc::RENAME_NOREPLACE => names::rename(&mut kernel.fs, &from, &to).map(|()| 0),
-        _ => kernel.refuse(format!("flag {flags} of `renameat2`"), EINVAL),
-    }
-}
-
-pub(super) fn link(kernel: &mut Kernel, call: &Call, from: PathAt, to: PathAt) -> Outcome {
-    let (id, to) = (
-        from.place(kernel, call)?.inode.ok_or(ENOENT)?,
-        to.place(kernel, call)?,
+    let (from, to) = (
+        from.place(kernel, call, Intent::Change)?,
+        to.place(kernel, call, Intent::Change)?,
     );
-    let tree = &mut kernel.fs.tree;
-    match tree[id].disk_name.or(tree[to.directory].disk_name) {
-        _ if to.inode.is_some() => return Err(EEXIST.into()),
-        _ if tree[id].is_directory() => return Err(EPERM.into()),
-        Some(_) => return unsupported("a hard link in the data folder"),
-        None => tree.link(to.directory, &to.name, id),
+    match flags {
+        // The second lookup has replaced the inode that the first has generated.
+        _ if kernel.fs.tree[from.directory].volume == Volume::Proc => Err(EPERM.into()),
+        libc::RENAME_NOREPLACE if from.inode.and(to.inode).is_some() => Err(EEXIST.into()),
+        0 | libc::RENAME_NOREPLACE => names::rename(kernel, call, &from, &to).map(|()| 0),
+        _ => kernel.refuse(call, format!("flag {flags} of `renameat2`"), EINVAL),
     }
-    Ok(0)
 }
 
-pub(super) fn truncate(kernel: &mut Kernel, call: &Call, path: PathAt, length: u64) -> Outcome {
-    let inode = path.place(kernel, call)?.inode.ok_or(ENOENT)?;
-    content::resize(&mut kernel.fs, inode, length).map(|()| 0)
-}
-
-pub(super) fn read_link(
-    kernel: &Kernel,
+pub(super) fn readlinkat(
+    kernel: &mut Kernel,
     call: &Call,
     path: PathAt,
-    buffer: u64,
-    limit: u64,
+    buffer: Address,
+    size: i32,
 ) -> Outcome {
-    let target = match kernel.fs.locate(&path.joined(kernel, call)?, false)? {
-        Location::Tree(place) => return Err(place.inode.map_or(ENOENT, |_| EINVAL).into()),
-        // `realpath` examines each component of `OWN_EXECUTABLE`.
-        Location::Host(path) if path == "/proc" || path == "/proc/self" => {
-            return Err(EINVAL.into());
-        }
-        Location::Host(path) => {
-            follow_own_link(kernel, call, &path).map_or_else(|| host::read_link(&path), Ok)?
-        }
+    require(size > 0, EINVAL)?;
+    let flags = libc::AT_SYMLINK_NOFOLLOW
+        | if path.0 == Fd::CWD {
+            0
+        } else {
+            libc::AT_EMPTY_PATH
+        };
+    let inode = FileArgument::Path(path, flags)
+        .find(kernel, call)?
+        .inode()
+        .ok_or(EINVAL)?;
+    let mut target = match &kernel.fs.tree[inode].kind {
+        Kind::Symlink(target) => text::encode(target),
+        Kind::Descriptor(file) => text::encode(&proc::link_to(kernel, *file).ok_or(ENOENT)?),
+        _ => return Err(EINVAL.into()),
     };
-    let length = target.len().min(limit as usize);
-    call.output(buffer, &target.as_bytes()[..length])
-        .map(|_| length as u64)
+    target.truncate(size as usize);
+    call.output(buffer, &target).map(|_| target.len() as u64)
 }
 
-pub(super) fn change_directory(kernel: &mut Kernel, call: &Call, path: String) -> Outcome {
-    let is_directory = match kernel.fs.locate(&path, false)? {
-        Location::Tree(place) => kernel.fs.tree[place.inode.ok_or(ENOENT)?].is_directory(),
-        Location::Host(path) => host::resolve(&path)?.1.is_dir(),
-    };
-    if !is_directory {
-        return Err(ENOTDIR.into());
-    }
-    kernel.tasks[call.process].working_directory = format!("/{}", components(&path).join("/"));
+pub(super) fn chdir(kernel: &mut Kernel, call: &Call, directory: FileArgument) -> Outcome {
+    let id = directory.find(kernel, call)?.inode().ok_or(ENOTDIR)?;
+    require(kernel.fs.tree[id].is_directory(), ENOTDIR)?;
+    kernel.fs.tree[id].permits(libc::X_OK)?;
+    kernel.fs.tree[id].opens += 1;
+    kernel.fs.release(std::mem::replace(
+        &mut kernel.tasks[call.process].directory,
+        id,
+    ));
     Ok(0)
 }
 
-pub(super) fn working_directory(kernel: &Kernel, call: &Call) -> Outcome {
-    let [buffer, limit, ..] = call.arguments;
-    let path = format!("{}\0", kernel.tasks[call.process].working_directory);
-    if path.len() as u64 > limit {
-        return Err(ERANGE.into());
-    }
-    call.output(buffer, path.as_bytes())
-        .map(|_| path.len() as u64)
+pub(super) fn getcwd(kernel: &Kernel, call: &Call, buffer: Address, size: u64) -> Outcome {
+    let path = text::encode(
+        &(kernel
+            .fs
+            .tree
+            .path_of(kernel.tasks[call.process].directory)
+            .ok_or(ENOENT)?
+            + "\0"),
+    );
+    require(path.len() as u64 <= size, ERANGE)?;
+    call.output(buffer, &path).map(|_| path.len() as u64)
 }

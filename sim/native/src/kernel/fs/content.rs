@@ -1,115 +1,122 @@
-//! Reads, writes and resizes files.
+//! Reads, writes and resizes regular files.
 
-use nix::errno::Errno::{EFBIG, EIO, EISDIR, ENOSPC};
+use std::os::unix::fs::FileExt;
+
+use nix::errno::Errno::{EFBIG, EINVAL, EIO, EISDIR, ENOSPC};
 use synod_adapter::{Bytes, DiskOk, DiskOp};
 
-use super::FileSystem;
-use super::tree::InodeId;
-use crate::kernel::call::{Outcome, unsupported};
+use super::inode::{InodeId, Kind};
+use super::pages::Pages;
+use super::{FileSystem, host};
+use crate::kernel::call::{Outcome, require, unsupported};
 use crate::kernel::memory::TRANSFER_MAX;
 
 const LENGTH_MAX: u64 = 1 << 40;
+/// The most data that one file has in memory.
+const MEMORY_MAX: u64 = 1 << 30;
 
 pub(crate) fn read(fs: &mut FileSystem, id: InodeId, offset: u64, limit: u64) -> Outcome<Bytes> {
     fs.wait_for_turn(id)?;
     let inode = &fs.tree[id];
-    let length = limit.min(inode.length.saturating_sub(offset));
-    match inode.disk_name {
-        _ if inode.is_directory() => Err(EISDIR.into()),
-        Some(file) if length > 0 => match fs.disk.perform(DiskOp::Read {
-            file,
-            offset,
-            length: length as u32,
-        })?? {
+    let Kind::File(pages) = &inode.kind else {
+        return Err(if inode.is_directory() { EISDIR } else { EINVAL }.into());
+    };
+    let length = limit
+        .min(inode.length.saturating_sub(offset))
+        .min(TRANSFER_MAX) as usize;
+    if let Some(&file) = inode.disk_names.first()
+        && length > 0
+    {
+        return match fs.disk.perform(
+            DiskOp::Read {
+                file,
+                offset,
+                length: length as u32,
+            },
+            None,
+        )?? {
             DiskOk::Data(bytes) => Ok(bytes),
             _ => Err(EIO.into()),
-        },
-        _ => {
-            let stored = inode.bytes.get(offset as usize..).unwrap_or_default();
-            let mut bytes = stored[..stored.len().min(length as usize)].to_vec();
-            bytes.resize(length as usize, 0);
-            Ok(bytes.into())
+        };
+    }
+    let mut bytes = vec![0; length];
+    match (fs.mappings.get(&id), host::file_of(inode)?) {
+        (Some(mapping), _) => fs
+            .hardware
+            .file(mapping.memory)
+            .read_exact_at(&mut bytes, offset)?,
+        (_, Some(file)) => file
+            .read_exact_at(&mut bytes, offset)
+            .map_err(host::errno_of)?,
+        _ => bytes = pages.read(offset, length),
+    }
+    Ok(bytes.into())
+}
+
+pub(super) fn read_all(fs: &mut FileSystem, id: InodeId) -> Outcome<Pages> {
+    let inode = &fs.tree[id];
+    match &inode.kind {
+        Kind::File(pages) if inode.disk_names.is_empty() && !fs.mappings.contains_key(&id) => {
+            Ok(pages.clone())
         }
+        _ if inode.length > TRANSFER_MAX => {
+            unsupported("a file above 256 MiB that is mapped, or removed while it is open")
+        }
+        _ => Ok(Pages::of(&read(fs, id, 0, TRANSFER_MAX)?)),
     }
 }
 
-pub(crate) fn read_all(fs: &mut FileSystem, id: InodeId) -> Outcome<Bytes> {
-    if fs.tree[id].length > TRANSFER_MAX {
-        return unsupported("a file above 256 MiB that is mapped, or removed while it is open");
-    }
-    read(fs, id, 0, TRANSFER_MAX)
-}
-
-/// Writes `data`, and returns how much of it fit. Mappings of the file see the change.
+/// Writes `data`, and returns how much of it fit.
 pub(crate) fn write(fs: &mut FileSystem, id: InodeId, offset: u64, data: &Bytes) -> Outcome {
-    let count = write_through(fs, id, offset, data)?;
-    if let Some(mapping) = fs.tree.mappings.get_mut(&id) {
-        mapping.write(offset, &data[..count as usize])?;
-    }
-    Ok(count)
-}
-
-/// As [`write`], for data that the mappings already have.
-pub(super) fn write_through(
-    fs: &mut FileSystem,
-    id: InodeId,
-    offset: u64,
-    data: &Bytes,
-) -> Outcome {
-    let (end, inode) = (offset.saturating_add(data.len() as u64), &mut fs.tree[id]);
-    let old_length = inode.length;
-    match inode.disk_name {
-        _ if data.is_empty() => return Ok(0),
-        _ if end > LENGTH_MAX => return Err(EFBIG.into()),
-        Some(file) => {
-            if let Err(error) = fs.disk.perform(DiskOp::Write {
+    let (mut end, inode) = (offset.saturating_add(data.len() as u64), &mut fs.tree[id]);
+    require(end <= LENGTH_MAX, EFBIG)?;
+    match (inode.disk_names.first(), &mut inode.kind) {
+        (Some(&file), _) => match fs.disk.perform(
+            DiskOp::Write {
                 file,
                 offset,
                 data: data.clone(),
-            })? {
-                let length = fs.disk.length(file)?;
-                set_length(fs, id, length)?;
-                // On a full disk, Linux reports the part that fit.
-                let is_short = error == ENOSPC && length > old_length.max(offset);
-                return if is_short {
-                    Ok(length.min(end) - offset)
-                } else {
-                    Err(error.into())
-                };
+            },
+            None,
+        )? {
+            // On a full disk, Linux reports the part that fit.
+            Err(ENOSPC) => {
+                end = fs.disk.length(file)?;
+                require(end > inode.length.max(offset), ENOSPC)?;
             }
+            result => drop(result?),
+        },
+        (None, Kind::File(pages)) if pages.stored_bytes() > MEMORY_MAX => {
+            return unsupported("a temporary file with more than 1 GiB of data");
         }
-        None if end > TRANSFER_MAX => return unsupported("a temporary file above 256 MiB"),
-        None => {
-            inode.bytes.append(&mut vec![
-                0;
-                (end as usize).saturating_sub(inode.bytes.len())
-            ]);
-            inode.bytes[offset as usize..end as usize].copy_from_slice(data);
-        }
+        (None, Kind::File(pages)) if !fs.mappings.contains_key(&id) => pages.write(offset, data),
+        _ => {}
     }
-    set_length(fs, id, old_length.max(end))?;
-    Ok(data.len() as u64)
+    inode.length = inode.length.max(end);
+    if let Some(mapping) = fs.mappings.get_mut(&id) {
+        mapping.write(&fs.hardware, offset, &data[..(end - offset) as usize])?;
+    }
+    fs.touch(id);
+    Ok(end - offset)
 }
 
 /// Sets the length of a file. Growth leaves a hole.
 pub(crate) fn resize(fs: &mut FileSystem, id: InodeId, length: u64) -> Outcome<()> {
     fs.wait_for_turn(id)?;
-    match fs.tree[id].disk_name {
-        _ if fs.tree[id].is_directory() => return Err(EISDIR.into()),
-        _ if length > LENGTH_MAX => return Err(EFBIG.into()),
-        Some(file) if length != fs.tree[id].length => {
-            drop(fs.disk.perform(DiskOp::Truncate { file, length })??)
+    require(length <= LENGTH_MAX, EFBIG)?;
+    let inode = &mut fs.tree[id];
+    match (inode.disk_names.first(), &mut inode.kind) {
+        (Some(&file), Kind::File(_)) if length != inode.length => {
+            drop(fs.disk.perform(DiskOp::Truncate { file, length }, None)??)
         }
-        _ => fs.tree[id].bytes.truncate(length as usize),
+        (_, Kind::File(pages)) => pages.truncate(length),
+        (_, Kind::Directory(_)) => return Err(EISDIR.into()),
+        _ => return Err(EINVAL.into()),
     }
-    set_length(fs, id, length)
-}
-
-fn set_length(fs: &mut FileSystem, id: InodeId, length: u64) -> Outcome<()> {
-    if std::mem::replace(&mut fs.tree[id].length, length) != length
-        && let Some(mapping) = fs.tree.mappings.get_mut(&id)
-    {
-        mapping.resize(length)?;
+    inode.length = length;
+    if let Some(mapping) = fs.mappings.get_mut(&id) {
+        mapping.resize(&fs.hardware, length)?;
     }
+    fs.touch(id);
     Ok(())
 }

@@ -7,36 +7,50 @@
 use std::collections::BTreeMap;
 
 use nix::errno::Errno;
+use synod_adapter::internal::{DiskDetail, FileStatus};
 use synod_adapter::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
+use super::inode::InodeId;
 use crate::kernel::call::{Outcome, Stop, Wait};
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::tasks::ThreadId;
 
-/// The time after which a failed read of names or lengths is repeated.
+/// The time after which an operation that must succeed is repeated.
 const RETRY_DELAY: u64 = 5 * MILLISECOND;
 const WAIT: Stop = Stop::Wait(Wait::Uninterruptible);
 
-type DiskResult = Result<DiskOk, DiskError>;
+pub(crate) type DiskResult = Result<DiskOk, DiskError>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct DiskRequest {
+    pub id: OpId,
+    pub op: DiskOp,
+    pub detail: Option<DiskDetail>,
+}
 
 /// The operation for which the thread that has the turn waits.
+#[derive(Clone)]
 struct Pending {
-    id: OpId,
-    op: DiskOp,
+    request: DiskRequest,
+    must_succeed: bool,
     retry_at: Option<u64>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct DiskQueue {
     /// The operations to submit, oldest first.
-    pub outgoing: Vec<(OpId, DiskOp)>,
+    pub outgoing: Vec<DiskRequest>,
+    /// Whether a program has got an error of the disk.
+    pub has_failed: bool,
     /// The thread whose handler is running.
     caller: ThreadId,
     turn: Option<ThreadId>,
     pending: Option<Pending>,
     /// The results of this turn. Its handler gets them again each time that it runs.
     completed: Vec<(DiskOp, DiskResult)>,
-    fsyncs: BTreeMap<ThreadId, (OpId, Option<DiskResult>)>,
+    fsyncs: BTreeMap<OpId, (ThreadId, InodeId)>,
+    /// The threads that have submitted an fsync, with its result once it has completed.
+    fsync_results: BTreeMap<ThreadId, Option<nix::Result<()>>>,
     submitted: u64,
     now: u64,
 }
@@ -67,76 +81,110 @@ impl DiskQueue {
         }
     }
 
-    /// Returns the result of `op`, which is performed once per turn. `List` and `Length` are repeated
-    /// until they succeed, because Linux has that data in memory.
-    pub fn perform(&mut self, op: DiskOp) -> Outcome<nix::Result<DiskOk>> {
+    /// Returns the result of `op`, which is performed once per turn.
+    pub fn perform(
+        &mut self,
+        op: DiskOp,
+        detail: Option<DiskDetail>,
+    ) -> Outcome<nix::Result<DiskOk>> {
         self.wait_for_turn()?;
         if let Some((_, result)) = self.completed.iter().find(|(done, _)| *done == op) {
+            self.has_failed |= result.is_err();
             return Ok(result.clone().map_err(errno_of));
         }
         self.turn = Some(self.caller);
         self.pending = Some(Pending {
-            id: self.submit(op.clone()),
-            op,
+            request: self.submit(op, detail),
+            must_succeed: false,
             retry_at: None,
         });
         Err(WAIT)
     }
 
-    pub fn names(&mut self) -> Outcome<Vec<FileName>> {
-        match self.perform(DiskOp::List)?? {
-            DiskOk::Names(names) => Ok(names),
+    /// Repeats `op` until it succeeds, for a request that cannot fail on Linux.
+    pub fn insist(&mut self, op: DiskOp, detail: Option<DiskDetail>) -> Outcome<DiskOk> {
+        self.wait_for_turn()?;
+        let outcome = self.perform(op, detail);
+        if let Some(pending) = &mut self.pending {
+            pending.must_succeed = true;
+        }
+        Ok(outcome??)
+    }
+
+    pub fn statuses(&mut self) -> Outcome<Vec<FileStatus>> {
+        match self.insist(DiskOp::List, Some(DiskDetail::Statuses))? {
+            DiskOk::Data(data) => Ok(FileStatus::decode(&data).ok_or(Errno::EIO)?),
             _ => Err(Errno::EIO.into()),
         }
     }
 
     pub fn length(&mut self, file: FileName) -> Outcome {
-        match self.perform(DiskOp::Length(file))?? {
+        match self.insist(DiskOp::Length(file), None)? {
             DiskOk::Length(length) => Ok(length),
             _ => Err(Errno::EIO.into()),
         }
     }
 
-    /// Submits an fsync. The caller must then [wait](Self::wait_for_fsync) for it.
-    pub fn start_fsync(&mut self, name: FileName) -> Outcome<()> {
-        self.wait_for_turn()?;
-        let id = self.submit(DiskOp::Sync(name));
-        self.fsyncs.insert(self.caller, (id, None));
-        Ok(())
+    /// Returns the result of an fsync of `inode`, which has `name` if it is on the disk.
+    pub fn fsync(
+        &mut self,
+        inode: InodeId,
+        name: Option<FileName>,
+        detail: Option<DiskDetail>,
+    ) -> Outcome<nix::Result<()>> {
+        match (self.fsync_results.get(&self.caller).copied(), name) {
+            (Some(Some(result)), _) => {
+                self.forget(self.caller);
+                Ok(result)
+            }
+            (Some(None), _) => Err(WAIT),
+            (None, None) => Ok(Ok(())),
+            (None, Some(name)) => {
+                self.wait_for_turn()?;
+                let id = self.submit(DiskOp::Sync(name), detail).id;
+                self.fsyncs.insert(id, (self.caller, inode));
+                self.fsync_results.insert(self.caller, None);
+                Err(WAIT)
+            }
+        }
     }
 
-    /// Returns the result of the caller's fsync, if it has started one.
-    pub fn wait_for_fsync(&mut self) -> Outcome<()> {
-        if let Some((_, None)) = self.fsyncs.get(&self.caller) {
-            return Err(WAIT);
-        }
-        match self.fsyncs.remove(&self.caller) {
-            Some((_, Some(Err(error)))) => Err(errno_of(error).into()),
-            _ => Ok(()),
-        }
+    /// Discards the result of the fsync of `thread`.
+    pub fn forget(&mut self, thread: ThreadId) {
+        self.fsync_results.remove(&thread);
     }
 
-    fn submit(&mut self, op: DiskOp) -> OpId {
+    fn submit(&mut self, op: DiskOp, detail: Option<DiskDetail>) -> DiskRequest {
         self.submitted += 1;
-        self.outgoing.push((OpId(self.submitted), op));
-        OpId(self.submitted)
+        let request = DiskRequest {
+            id: OpId(self.submitted),
+            op,
+            detail,
+        };
+        self.outgoing.push(request.clone());
+        request
     }
 
-    pub fn complete(&mut self, id: OpId, result: DiskResult) {
-        if let Some(pending) = self.pending.take_if(|it| it.id == id) {
-            if matches!(pending.op, DiskOp::List | DiskOp::Length(_))
-                && result == Err(DiskError::Io)
-            {
+    /// Records a result. Returns the inode and the error of an fsync that has failed.
+    pub(super) fn complete(&mut self, id: OpId, result: DiskResult) -> Option<(InodeId, Errno)> {
+        if let Some(pending) = self.pending.take_if(|pending| pending.request.id == id) {
+            if pending.must_succeed && matches!(result, Err(DiskError::Io | DiskError::NoSpace)) {
                 self.pending = Some(Pending {
                     retry_at: Some(self.now + RETRY_DELAY),
                     ..pending
                 });
             } else {
-                self.completed.push((pending.op, result));
+                self.completed.push((pending.request.op, result));
             }
-        } else if let Some(fsync) = self.fsyncs.values_mut().find(|it| it.0 == id) {
-            fsync.1 = Some(result);
+            return None;
         }
+        let ((thread, inode), result) =
+            (self.fsyncs.remove(&id)?, result.map(drop).map_err(errno_of));
+        self.fsync_results
+            .entry(thread)
+            .and_modify(|slot| *slot = Some(result));
+        self.has_failed |= result.is_err();
+        Some((inode, result.err()?))
     }
 
     pub fn retry_at(&self) -> Option<u64> {
@@ -146,13 +194,13 @@ impl DiskQueue {
     /// Sets the monotonic time, and submits a retry that is due.
     pub fn set_time(&mut self, now: u64) {
         self.now = now;
-        if let Some(Pending { op, .. }) = self
+        if let Some(Pending { request, .. }) = self
             .pending
-            .take_if(|it| it.retry_at.is_some_and(|at| at <= now))
+            .take_if(|pending| pending.retry_at.is_some_and(|at| at <= now))
         {
             self.pending = Some(Pending {
-                id: self.submit(op.clone()),
-                op,
+                request: self.submit(request.op, request.detail),
+                must_succeed: true,
                 retry_at: None,
             });
         }

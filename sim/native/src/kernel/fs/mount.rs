@@ -1,11 +1,13 @@
 //! Converts between the data folder and the files of the simulated disk.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::FileName;
 
-use super::disk_names::{Entry, handle, root_handle};
-use super::tree::{Inode, Tree};
+use super::disk_names::{Entry, EntryKind, handle, root_handle};
+use super::inode::{Inode, Kind, Volume};
+use super::tree::Tree;
 use super::{DATA, FileSystem};
-use crate::kernel::call::Outcome;
 
 /// Empties the data folder of `tree`, which is in memory, and returns it as the files of a disk.
 pub(crate) fn take_image(tree: &mut Tree) -> Vec<(FileName, Vec<u8>)> {
@@ -13,76 +15,70 @@ pub(crate) fn take_image(tree: &mut Tree) -> Vec<(FileName, Vec<u8>)> {
     let mut directories = Vec::from_iter(tree.find(DATA).map(|data| (data, root_handle())));
     while let Some((id, directory)) = directories.pop() {
         for (name, child) in tree[id].children() {
-            let handle = tree[child].is_directory().then(|| handle(child.0));
-            directories.extend(handle.map(|handle| (child, handle)));
-            let mut bytes = tree[child].bytes.clone();
-            bytes.resize(tree[child].length as usize, 0);
+            let (kind, content) = match &tree[child].kind {
+                Kind::File(pages) => (EntryKind::File, pages.read(0, tree[child].length as usize)),
+                Kind::Directory(_) => {
+                    (EntryKind::Directory(handle(files.len() as u64)), Vec::new())
+                }
+                _ => (EntryKind::of(&tree[child]), Vec::new()),
+            };
+            directories.extend(kind.handle().map(|handle| (child, handle)));
             files.push((
                 Entry {
                     directory,
                     name: name.clone(),
-                    handle,
+                    kind,
                 }
                 .disk_name(),
-                bytes,
+                content,
             ));
         }
     }
     tree.put(DATA, Inode::directory());
-    tree.mappings.clear();
     files
 }
 
-/// Replaces the data folder by the disk's files. Returns false while it waits for the disk.
+/// Adds the disk's files to the directory at `path`, whose new files then go to the disk. Returns false while
+/// it waits for the disk.
 ///
 /// Files stay hidden if a power loss has undone the creation of their directory.
-pub(crate) fn mount(fs: &mut FileSystem) -> bool {
-    let Ok(mut found) = read_entries(fs) else {
+pub(crate) fn mount(fs: &mut FileSystem, path: &str) -> bool {
+    let Ok(statuses) = fs.disk.statuses() else {
         return false;
     };
     fs.disk.end_turn_if_idle();
-    let root = Inode {
-        disk_name: Some(root_handle()),
-        ..Inode::directory()
-    };
-    let mut directories = vec![(fs.tree.put(DATA, root), root_handle())];
+    let (tree, mut by_number) = (&mut fs.tree, BTreeMap::new());
+    let mut found = Vec::from_iter(
+        statuses
+            .into_iter()
+            .filter_map(|status| Some((Entry::named(status.name)?, status))),
+    );
+    let root = tree
+        .find(path)
+        .unwrap_or_else(|| tree.put(path, Inode::directory()));
+    (tree[root].volume, tree[root].handle) = (Volume::Disk, Some(root_handle()));
+    let mut directories = vec![(root, root_handle())];
     while let Some((directory, handle)) = directories.pop() {
-        for (entry, inode) in found.extract_if(.., |(entry, _)| entry.directory == handle) {
-            let id = fs.tree.add(inode);
-            fs.tree.link(directory, &entry.name, id);
-            directories.extend(entry.handle.map(|handle| (id, handle)));
+        for (entry, status) in found.extract_if(.., |(entry, _)| entry.directory == handle) {
+            // Without a journal, a removed directory can return beside its successor.
+            if tree[directory].child(&entry.name).is_none() {
+                let id = *by_number
+                    .entry(status.inode)
+                    .or_insert_with(|| tree.inodes.add(entry.kind.to_inode(status.length)));
+                tree[id].disk_names.push(status.name);
+                tree.link(directory, &entry.name, id);
+                directories.extend(entry.kind.handle().map(|handle| (id, handle)));
+            }
         }
     }
     true
 }
 
-fn read_entries(fs: &mut FileSystem) -> Outcome<Vec<(Entry, Inode)>> {
-    let mut found: Vec<(Entry, Inode)> = Vec::new();
-    for name in fs.disk.names()? {
-        let Some(entry) = Entry::named(name) else {
-            continue;
-        };
-        // Without a journal, a removed directory can return beside its successor.
-        if found
-            .iter()
-            .any(|(it, _)| it.directory == entry.directory && it.name == entry.name)
-        {
-            continue;
-        }
-        let inode = match entry.handle {
-            Some(_) => Inode {
-                disk_name: entry.handle,
-                ..Inode::directory()
-            },
-            None => Inode {
-                disk_name: Some(name),
-                length: fs.disk.length(name)?,
-                ..Inode::file(Vec::new())
-            },
-        };
-        found.push((entry, inode));
+pub(crate) fn link_target(name: FileName) -> Option<String> {
+    match Entry::named(name)?.kind {
+        EntryKind::Symlink(target) => Some(target),
+        _ => None,
     }
-    Ok(found)
 }
 
 /// Returns the full name of the entry that is `name` on the disk.
@@ -101,8 +97,19 @@ pub(crate) fn paths_of(names: &[FileName]) -> Vec<(String, Option<FileName>)> {
     while let Some((prefix, handle)) = directories.pop() {
         for (name, entry) in entries.extract_if(.., |(_, entry)| entry.directory == handle) {
             let path = format!("{prefix}{}", entry.name);
-            directories.extend(entry.handle.map(|handle| (format!("{path}/"), handle)));
-            paths.push((path, entry.handle.is_none().then_some(name)));
+            // As in `mount`, the first of two entries with one name counts.
+            if paths.iter().any(|(other, _)| *other == path) {
+                continue;
+            }
+            directories.extend(
+                entry
+                    .kind
+                    .handle()
+                    .map(|handle| (format!("{path}/"), handle)),
+            );
+            if !matches!(entry.kind, EntryKind::Fifo | EntryKind::Socket) {
+                paths.push((path, entry.kind.handle().is_none().then_some(name)));
+            }
         }
     }
     paths

@@ -1,121 +1,244 @@
-//! Creates, renames and removes files and directories.
+//! Creates, links, renames and removes names.
 
-use nix::errno::Errno::{EBUSY, EEXIST, EINVAL, EIO, EISDIR, ENOENT, ENOTDIR, ENOTEMPTY, EXDEV};
+use nix::errno::Errno::{
+    EBUSY, EEXIST, EINVAL, EISDIR, ENOENT, ENOTDIR, ENOTEMPTY, EOPNOTSUPP, EPERM, EXDEV,
+};
+use rand_chacha::rand_core::Rng;
+use synod_adapter::internal::DiskDetail;
 use synod_adapter::{DiskOp, FileName};
 
-use super::disk_names::{Entry, handle, root_handle};
-use super::tree::{Inode, InodeId};
-use super::{FileSystem, Place, content};
-use crate::kernel::call::Outcome;
+use super::disk_names::{Entry, EntryKind, handle};
+use super::inode::{Inode, InodeId, Kind, Volume};
+use super::lookup::{Place, check_writable};
+use super::pages::Pages;
+use super::{FileSystem, content};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Outcome, require};
 
 /// Returns the name that `inode` has on the disk when it is at `place`, if that is on the disk.
 fn disk_name(fs: &FileSystem, place: &Place, inode: &Inode) -> Option<FileName> {
-    let directory = fs.tree[place.directory].disk_name?;
-    let handle = inode.disk_name.filter(|_| inode.is_directory());
-    Some(
-        Entry {
-            directory,
-            name: place.name.clone(),
-            handle,
-        }
-        .disk_name(),
-    )
-}
-
-/// Performs `op`, if there is one, and fails unless it has taken effect. Returns the result for the
-/// caller, because an operation can take effect and still report an I/O error.
-fn apply(fs: &mut FileSystem, op: Option<DiskOp>) -> Outcome<nix::Result<()>> {
-    let Some(
-        op @ (DiskOp::Create(name) | DiskOp::Remove(name) | DiskOp::Rename { from: name, .. }),
-    ) = op
-    else {
-        return Ok(Ok(()));
+    let entry = Entry {
+        directory: fs.tree[place.directory].handle?,
+        name: place.name.clone(),
+        kind: EntryKind::of(inode),
     };
-    let creates = matches!(op, DiskOp::Create(_));
-    match fs.disk.perform(op)? {
-        Ok(_) => Ok(Ok(())),
-        Err(EIO) if fs.disk.names()?.contains(&name) == creates => Ok(Err(EIO)),
-        Err(error) => Err(error.into()),
-    }
+    Some(entry.disk_name())
 }
 
-/// Creates `inode`. A directory gets its handle from `nonce`, which must be the same in a retry.
-pub(crate) fn create(
-    fs: &mut FileSystem,
-    place: &Place,
-    mut inode: Inode,
-    nonce: u64,
-) -> Outcome<InodeId> {
-    if place.inode.is_some() {
-        return Err(EEXIST.into());
+/// Checks that the caller may change the entry at `place`.
+fn check_entry(kernel: &mut Kernel, call: &Call, place: &Place) -> Outcome<()> {
+    check_writable(kernel, call, place.directory, &place.name)?;
+    if let Some(inode) = place.inode {
+        check_writable(kernel, call, inode, "")?;
+        require(
+            kernel.fs.tree[inode].volume == kernel.fs.tree[place.directory].volume,
+            EBUSY,
+        )?;
     }
-    inode.disk_name = fs.tree[place.directory].disk_name.map(|_| handle(nonce));
-    let name = disk_name(fs, place, &inode);
-    if !inode.is_directory() {
-        inode.disk_name = name;
-    }
-    let result = apply(fs, name.map(DiskOp::Create))?;
-    let id = fs.tree.add(inode);
+    let directory = &kernel.fs.tree[place.directory];
+    require(directory.links > 0, ENOENT)?;
+    Ok(directory.permits(libc::W_OK | libc::X_OK)?)
+}
+
+fn attach(fs: &mut FileSystem, place: &Place, id: InodeId, name: Option<FileName>) {
+    fs.tree[id].disk_names.extend(name);
+    fs.tree[id].changed = Some(fs.wall_time());
     fs.tree.link(place.directory, &place.name, id);
-    Ok(result.map(|()| id)?)
+    fs.touch(place.directory);
 }
 
-/// Checks that `id` may lose its name. Returns its content if it stays open.
-fn prepare_removal(fs: &mut FileSystem, id: InodeId, expects_directory: bool) -> Outcome<Vec<u8>> {
-    let inode = &fs.tree[id];
-    Err(match (inode.is_directory(), expects_directory) {
-        (true, false) => EISDIR,
-        (false, true) => ENOTDIR,
-        _ if inode.children().next().is_some() => ENOTEMPTY,
-        _ if inode.disk_name == Some(root_handle()) => EBUSY,
-        (false, false) if inode.opens > 0 => return Ok(content::read_all(fs, id)?.to_vec()),
-        _ => return Ok(Vec::new()),
+/// Removes a name that the disk has lost. `content` moves the file into memory.
+fn detach(fs: &mut FileSystem, place: &Place, id: InodeId, content: Option<Pages>) {
+    let name = disk_name(fs, place, &fs.tree[id]);
+    fs.tree[id].disk_names.retain(|other| Some(*other) != name);
+    fs.tree[id].changed = Some(fs.wall_time());
+    if let Some(pages) = content {
+        fs.tree[id].kind = Kind::File(pages);
     }
-    .into())
-}
-
-/// Moves an inode that has lost its name on the disk into memory.
-fn detach(inode: &mut Inode, bytes: Vec<u8>) {
-    if inode.disk_name.take().is_some() {
-        inode.bytes = bytes;
-    }
-}
-
-pub(crate) fn remove(fs: &mut FileSystem, place: &Place, expects_directory: bool) -> Outcome<()> {
-    let id = place.inode.ok_or(ENOENT)?;
-    let bytes = prepare_removal(fs, id, expects_directory)?;
-    let result = apply(fs, disk_name(fs, place, &fs.tree[id]).map(DiskOp::Remove))?;
-    detach(&mut fs.tree[id], bytes);
     fs.tree.unlink(place.directory, &place.name);
-    Ok(result?)
+    fs.forget_if_freed(id);
+    fs.touch(place.directory);
 }
 
-pub(crate) fn rename(fs: &mut FileSystem, from: &Place, to: &Place) -> Outcome<()> {
-    let id = from.inode.ok_or(ENOENT)?;
-    let [old, new] = [from, to].map(|place| disk_name(fs, place, &fs.tree[id]));
-    let is_directory = fs.tree[id].is_directory();
-    let replaced = match to.inode {
-        _ if old.is_some() != new.is_some() => return Err(EXDEV.into()),
-        _ if fs.tree[id].disk_name == Some(root_handle()) => return Err(EBUSY.into()),
-        _ if fs.tree.is_within(to.directory, id) => return Err(EINVAL.into()),
-        Some(target) if target == id => return Ok(()),
-        Some(target) if fs.tree.is_within(from.directory, target) => return Err(ENOTEMPTY.into()),
-        // The two directories have different names on the disk.
-        Some(_) if is_directory => remove(fs, to, true).map(|()| None)?,
-        Some(target) => Some((target, prepare_removal(fs, target, false)?)),
-        None => None,
+/// Applies the caller's umask and the time to a new inode.
+pub(crate) fn stamped(kernel: &Kernel, call: &Call, inode: Inode, volume: Volume) -> Inode {
+    let now = Some(kernel.fs.wall_time());
+    let umask = if matches!(inode.kind, Kind::Symlink(_)) {
+        0
+    } else {
+        kernel.tasks[call.process].umask
     };
-    let result = apply(
-        fs,
-        old.zip(new).map(|(from, to)| DiskOp::Rename { from, to }),
+    Inode {
+        volume,
+        permissions: inode.permissions & 0o7777 & !umask,
+        accessed: now,
+        modified: now,
+        changed: now,
+        ..inode
+    }
+}
+
+pub(crate) fn create(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    place: &Place,
+    inode: Inode,
+) -> Outcome<InodeId> {
+    require(place.inode.is_none(), EEXIST)?;
+    require(!place.has_slash || inode.is_directory(), ENOENT)?;
+    check_entry(kernel, call, place)?;
+    let mut inode = stamped(kernel, call, inode, kernel.fs.tree[place.directory].volume);
+    if inode.is_directory() && inode.volume == Volume::Disk {
+        let is_free = |number: &u64| {
+            let wanted = Some(handle(*number));
+            kernel
+                .fs
+                .tree
+                .inodes
+                .find(|other| other.handle == wanted)
+                .is_none()
+        };
+        call.saved = call
+            .saved
+            .or_else(|| (u64::from(kernel.random.next_u32())..).find(is_free));
+        inode.handle = call.saved.map(handle);
+    }
+    let fs = &mut kernel.fs;
+    let name = disk_name(fs, place, &inode);
+    if let Some(name) = name {
+        fs.disk.perform(DiskOp::Create(name), None)??;
+    }
+    let id = fs.tree.inodes.add(inode);
+    attach(fs, place, id, name);
+    Ok(id)
+}
+
+pub(crate) fn link(kernel: &mut Kernel, call: &Call, id: InodeId, place: &Place) -> Outcome<()> {
+    require(place.inode.is_none(), EEXIST)?;
+    require(!place.has_slash, ENOENT)?;
+    check_entry(kernel, call, place)?;
+    let (inode, name) = (
+        &kernel.fs.tree[id],
+        disk_name(&kernel.fs, place, &kernel.fs.tree[id]),
+    );
+    require(
+        inode.volume == kernel.fs.tree[place.directory].volume,
+        EXDEV,
     )?;
-    if let Some((target, bytes)) = replaced {
-        detach(&mut fs.tree[target], bytes);
+    require(!inode.is_directory(), EPERM)?;
+    match (inode.disk_names.first(), name) {
+        (Some(&from), Some(to)) => drop(
+            kernel
+                .fs
+                .disk
+                .perform(DiskOp::Rename { from, to }, Some(DiskDetail::KeepsSource))??,
+        ),
+        (None, Some(_)) => {
+            return kernel.refuse(
+                call,
+                "a link to a file without a name in the data folder",
+                EOPNOTSUPP,
+            );
+        }
+        _ => {}
     }
-    if !is_directory {
-        fs.tree[id].disk_name = new;
+    attach(&mut kernel.fs, place, id, name);
+    Ok(())
+}
+
+/// Checks that `id` may lose a name. Returns its content if it stays open without a name on the disk.
+fn prepare_removal(
+    fs: &mut FileSystem,
+    id: InodeId,
+    expects_directory: bool,
+) -> Outcome<Option<Pages>> {
+    let inode = &fs.tree[id];
+    require(
+        inode.is_directory() == expects_directory,
+        if expects_directory { ENOTDIR } else { EISDIR },
+    )?;
+    require(inode.children().next().is_none(), ENOTEMPTY)?;
+    let leaves_disk = inode.is_file()
+        && inode.opens > 0
+        && inode.disk_names.len() == 1
+        && !fs.mappings.contains_key(&id);
+    leaves_disk.then(|| content::read_all(fs, id)).transpose()
+}
+
+pub(crate) fn remove(
+    kernel: &mut Kernel,
+    call: &Call,
+    place: &Place,
+    expects_directory: bool,
+) -> Outcome<()> {
+    let id = match place.name.as_str() {
+        "." | ".." if !expects_directory => Err(EISDIR),
+        "." => Err(EINVAL),
+        ".." => Err(ENOTEMPTY),
+        _ => place.inode.ok_or(ENOENT),
+    }?;
+    require(
+        !place.has_slash || kernel.fs.tree[id].is_directory(),
+        ENOTDIR,
+    )?;
+    check_entry(kernel, call, place)?;
+    let fs = &mut kernel.fs;
+    let content = prepare_removal(fs, id, expects_directory)?;
+    if let Some(name) = disk_name(fs, place, &fs.tree[id]) {
+        fs.disk.perform(DiskOp::Remove(name), None)??;
     }
-    fs.tree.link(to.directory, &to.name, id);
-    fs.tree.unlink(from.directory, &from.name);
-    Ok(result?)
+    detach(fs, place, id, content);
+    Ok(())
+}
+
+pub(crate) fn rename(kernel: &mut Kernel, call: &Call, from: &Place, to: &Place) -> Outcome<()> {
+    let tree = &kernel.fs.tree;
+    require(
+        tree[from.directory].volume == tree[to.directory].volume,
+        EXDEV,
+    )?;
+    require(
+        [from, to]
+            .iter()
+            .all(|place| place.name != "." && place.name != ".."),
+        EBUSY,
+    )?;
+    let id = from.inode.ok_or(ENOENT)?;
+    let is_directory = tree[id].is_directory();
+    require(is_directory || !from.has_slash && !to.has_slash, ENOTDIR)?;
+    require(!tree.is_within(to.directory, id), EINVAL)?;
+    require(
+        to.inode
+            .is_none_or(|target| !tree.is_within(from.directory, target)),
+        ENOTEMPTY,
+    )?;
+    if to.inode == Some(id) {
+        return Ok(());
+    }
+    check_entry(kernel, call, from)?;
+    check_entry(kernel, call, to)?;
+    let fs = &mut kernel.fs;
+    let content = to
+        .inode
+        .map(|target| prepare_removal(fs, target, is_directory))
+        .transpose()?;
+    let [old, new] = [from, to].map(|place| disk_name(fs, place, &fs.tree[id]));
+    // The name on the disk also depends on the kind of the file.
+    let replaced = to
+        .inode
+        .and_then(|target| disk_name(fs, to, &fs.tree[target]));
+    if let (Some(from), Some(to)) = (old, new) {
+        fs.disk.perform(
+            DiskOp::Rename { from, to },
+            replaced
+                .filter(|name| *name != to)
+                .map(DiskDetail::Replaces),
+        )??;
+    }
+    if let Some(target) = to.inode {
+        detach(fs, to, target, content.flatten());
+    }
+    attach(fs, to, id, new);
+    detach(fs, from, id, None);
+    Ok(())
 }

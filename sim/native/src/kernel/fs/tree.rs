@@ -1,174 +1,156 @@
-//! The directories and files that a machine can change.
+//! The inodes of a machine, and their names.
 
-use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
-use synod_adapter::FileName;
-
+use super::host;
+use super::inode::{Inode, InodeId, Kind, Volume};
 use super::locks::Locks;
-use super::mapping::Mapping;
-use super::{CONFIG, DATA, DirectoryEntry, TEMPORARY, components};
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct InodeId(pub u64);
-
-#[derive(Clone, Default)]
-pub(crate) struct Inode {
-    /// Present for a directory.
-    pub entries: Option<BTreeMap<String, InodeId>>,
-    /// The directory that last got a name for this inode.
-    pub parent: InodeId,
-    /// The name on the simulated disk by which the inode is read, written and synced. Without one, the
-    /// inode is in memory.
-    pub disk_name: Option<FileName>,
-    /// The content of a file in memory. The rest, up to `length`, is zeros.
-    pub bytes: Vec<u8>,
-    pub length: u64,
-    pub permissions: u32,
-    /// The wall time of the last change in this boot, or 0.
-    pub modified: u64,
-    pub links: u32,
-    pub opens: u32,
-    pub locks: Locks,
-}
-
-impl Inode {
-    pub fn file(bytes: Vec<u8>) -> Self {
-        Self {
-            length: bytes.len() as u64,
-            bytes,
-            permissions: 0o600,
-            ..Self::default()
-        }
-    }
-
-    pub fn directory() -> Self {
-        Self {
-            entries: Some(BTreeMap::new()),
-            permissions: 0o700,
-            ..Self::default()
-        }
-    }
-
-    pub const fn is_directory(&self) -> bool {
-        self.entries.is_some()
-    }
-
-    pub fn children(&self) -> impl Iterator<Item = (&String, InodeId)> {
-        self.entries.iter().flatten().map(|(name, id)| (name, *id))
-    }
-}
+use crate::kernel::table::Table;
 
 #[derive(Clone)]
 pub(crate) struct Tree {
-    inodes: BTreeMap<InodeId, Inode>,
-    /// The files that have been mapped in this boot.
-    pub mappings: BTreeMap<InodeId, Mapping>,
-    created: u64,
-}
-
-impl Default for Tree {
-    fn default() -> Self {
-        let mut tree = Self {
-            inodes: BTreeMap::new(),
-            mappings: BTreeMap::new(),
-            created: 0,
-        };
-        tree.add(Inode::directory());
-        for path in [DATA, CONFIG, TEMPORARY] {
-            tree.put(path, Inode::directory());
-        }
-        tree
-    }
+    pub inodes: Table<Inode>,
 }
 
 impl Tree {
-    pub const ROOT: InodeId = InodeId(1);
+    pub const ROOT: InodeId = InodeId::FIRST;
 
-    /// Adds an inode without a name.
-    pub fn add(&mut self, inode: Inode) -> InodeId {
-        self.created += 1;
-        self.inodes.insert(InodeId(self.created), inode);
-        InodeId(self.created)
+    /// Returns a tree that shows the host's files.
+    pub fn of_host() -> Self {
+        let mut inodes = Table::default();
+        inodes.add(Inode {
+            volume: Volume::Host,
+            host_path: Some("".into()),
+            links: 1,
+            permissions: 0o755,
+            ..Inode::directory()
+        });
+        Self { inodes }
     }
 
-    /// Puts `inode` at `path` in place of what is there, and creates the missing directories in memory.
+    /// Puts `inode` at `path` in place of what is there, and creates the missing directories.
     pub fn put(&mut self, path: &str, inode: Inode) -> InodeId {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
         let directory = self
             .find(folder)
+            .filter(|id| self[*id].is_directory())
             .unwrap_or_else(|| self.put(folder, Inode::directory()));
-        let id = self.add(inode);
+        self.add_at(
+            directory,
+            name,
+            Inode {
+                volume: self[directory].volume,
+                ..inode
+            },
+        )
+    }
+
+    pub fn add_at(&mut self, directory: InodeId, name: &str, inode: Inode) -> InodeId {
+        let id = self.inodes.add(inode);
         self.link(directory, name, id);
         id
     }
 
-    pub fn find(&self, path: &str) -> Option<InodeId> {
-        let child = |directory, name| self[directory].entries.as_ref()?.get(name).copied();
-        components(path).into_iter().try_fold(Self::ROOT, child)
+    /// Returns the entry `name` of `directory`, which may be one of the host.
+    pub fn child(&mut self, directory: InodeId, name: &str) -> nix::Result<Option<InodeId>> {
+        match (self[directory].child(name), &self[directory].host_path) {
+            (None, Some(path)) => Ok(host::inode_at(&format!("{path}/{name}"))?
+                .map(|inode| self.add_at(directory, name, inode))),
+            (known, _) => Ok(known),
+        }
+    }
+
+    /// Resolves an absolute path that has neither dots nor links.
+    pub fn find(&mut self, path: &str) -> Option<InodeId> {
+        let mut names = path.split('/').filter(|name| !name.is_empty());
+        names.try_fold(Self::ROOT, |directory, name| {
+            self.child(directory, name).ok()?
+        })
     }
 
     /// Returns the absolute path of `id`, unless it has been removed.
-    pub fn path_of(&self, id: InodeId) -> Option<String> {
-        if id == Self::ROOT {
-            return Some(String::new());
+    pub fn path_of(&self, mut id: InodeId) -> Option<String> {
+        let mut names = Vec::new();
+        while id != Self::ROOT {
+            let parent = self[id].parent;
+            names.push(
+                self.inodes
+                    .get(&parent)?
+                    .children()
+                    .find(|(_, child)| *child == id)?
+                    .0
+                    .as_str(),
+            );
+            id = parent;
         }
-        let parent = self[id].parent;
-        let (name, _) = self
-            .inodes
-            .get(&parent)?
-            .children()
-            .find(|(_, child)| *child == id)?;
-        Some(format!("{}/{name}", self.path_of(parent)?))
+        names.reverse();
+        Some(format!("/{}", names.join("/")))
+    }
+
+    /// Returns the path of the entry `name` of `directory`.
+    pub fn path_in(&self, directory: InodeId, name: &str) -> String {
+        format!(
+            "{}/{name}",
+            self.path_of(directory)
+                .unwrap_or_default()
+                .trim_end_matches('/')
+        )
+    }
+
+    /// Returns `st_ino`, which for a file of the host depends only on its path.
+    pub fn number_of(&self, id: InodeId) -> u64 {
+        self[id].host_path.as_deref().map_or(id.0, host::number_of)
     }
 
     pub fn is_within(&self, id: InodeId, ancestor: InodeId) -> bool {
-        id == ancestor || id != Self::ROOT && self.is_within(self[id].parent, ancestor)
+        let parent = |id: &InodeId| Some(self.inodes.get(id).filter(|_| *id != Self::ROOT)?.parent);
+        std::iter::successors(Some(id), parent).any(|id| id == ancestor)
     }
 
     /// Gives `id` a name, which another inode thereby loses.
     pub fn link(&mut self, directory: InodeId, name: &str, id: InodeId) {
         self.unlink(directory, name);
-        self[directory]
-            .entries
-            .get_or_insert_default()
-            .insert(name.to_owned(), id);
+        if let Kind::Directory(entries) = &mut self[directory].kind {
+            entries.insert(name.to_owned(), id);
+        }
         self[id].links += 1;
         self[id].parent = directory;
     }
 
     pub fn unlink(&mut self, directory: InodeId, name: &str) {
-        if let Some(id) = self[directory]
-            .entries
-            .as_mut()
-            .and_then(|it| it.remove(name))
+        if let Kind::Directory(entries) = &mut self[directory].kind
+            && let Some(id) = entries.remove(name)
         {
             self[id].links -= 1;
             self.free_if_unused(id);
         }
     }
 
-    pub fn free_if_unused(&mut self, id: InodeId) {
-        if self[id].links == 0 && self[id].opens == 0 {
-            for name in Vec::from_iter(self[id].children().map(|(name, _)| name.clone())) {
-                self.unlink(id, &name);
-            }
-            self.inodes.remove(&id);
-            self.mappings.remove(&id);
+    pub fn clear(&mut self, directory: InodeId) {
+        for name in Vec::from_iter(self[directory].children().map(|(name, _)| name.clone())) {
+            self.unlink(directory, &name);
         }
     }
 
-    pub fn list(&self, directory: InodeId) -> Vec<DirectoryEntry> {
-        let entry = |(name, id): (&String, InodeId)| DirectoryEntry {
-            name: name.clone(),
-            inode: id.0,
-            kind: if self[id].is_directory() {
-                libc::DT_DIR
-            } else {
-                libc::DT_REG
-            },
-        };
-        self[directory].children().map(entry).collect()
+    pub fn free_if_unused(&mut self, id: InodeId) {
+        if self[id].opens == 0 {
+            self[id].host_file = None;
+            if self[id].links == 0 {
+                self.clear(id);
+                self.inodes.remove(&id);
+            }
+        }
+    }
+
+    /// Removes the state that ends with the machine's processes.
+    pub fn close_all(&mut self) {
+        self.inodes.retain(|_, inode| inode.links > 0);
+        for inode in self.inodes.values_mut() {
+            (inode.opens, inode.host_file, inode.locks) = (0, None, Locks::default());
+            if let Kind::Fifo(pipe) = &mut inode.kind {
+                *pipe = None;
+            }
+        }
     }
 }
 
@@ -176,14 +158,12 @@ impl Index<InodeId> for Tree {
     type Output = Inode;
 
     fn index(&self, id: InodeId) -> &Inode {
-        &self.inodes[&id]
+        &self.inodes[id]
     }
 }
 
 impl IndexMut<InodeId> for Tree {
     fn index_mut(&mut self, id: InodeId) -> &mut Inode {
-        self.inodes
-            .get_mut(&id)
-            .expect("an inode exists while it is named or open")
+        &mut self.inodes[id]
     }
 }

@@ -1,11 +1,13 @@
-//! The state of one socket.
+//! The state of one TCP or UDP socket.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::collections::VecDeque;
+use std::net::{IpAddr, SocketAddr};
 
 use nix::errno::Errno::{self, EAGAIN, ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE};
 
-use super::SocketId;
+use super::address::Family;
+use super::options::Options;
+use super::{Datagram, SocketId};
 use crate::kernel::readiness::{ERROR, HANG_UP, READ_HANG_UP, READABLE, WRITABLE, Wakeups, when};
 
 /// The most bytes that a socket has been sent, and has not read.
@@ -15,8 +17,6 @@ pub(crate) const WINDOW: usize = 1 << 20;
 pub(crate) enum Protocol {
     Tcp,
     Udp,
-    /// An end of a `socketpair`.
-    Unix,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,18 +29,23 @@ pub(crate) enum State {
     Closed,
 }
 
+#[derive(Clone)]
 pub(crate) struct Socket {
+    pub family: Family,
     pub protocol: Protocol,
     pub state: State,
     /// The port is 0 until the socket is bound.
-    pub local: SocketAddrV4,
-    pub remote: Option<SocketAddrV4>,
+    pub local: SocketAddr,
+    /// The address from `bind`. A connection makes `local` more specific.
+    pub bound_to: IpAddr,
+    pub remote: Option<SocketAddr>,
     /// Whether `connect` has yet to report the result of its attempt.
     pub owes_connect_result: bool,
     /// The connections that wait for `accept`.
     pub backlog: VecDeque<SocketId>,
     pub bytes: VecDeque<u8>,
-    pub datagrams: VecDeque<(SocketAddrV4, Vec<u8>)>,
+    /// Each with its source and its destination.
+    pub datagrams: VecDeque<(SocketAddr, SocketAddr, Datagram)>,
     /// The bytes that may be sent before the peer opens its window again.
     pub credit: usize,
     /// The bytes that were read since this socket last opened its window.
@@ -50,17 +55,22 @@ pub(crate) struct Socket {
     pub is_write_shut: bool,
     /// The error that the next call reports.
     pub error: Option<Errno>,
-    /// The values from `setsockopt`, by level and name.
-    pub options: BTreeMap<(i32, i32), Vec<u8>>,
+    pub options: Options,
+    /// The position in its session of the last segment that needs an acknowledgement.
+    pub last_sent: u64,
+    /// The time of the last segment from the peer.
+    pub heard_at: u64,
     pub wakeups: Wakeups,
 }
 
 impl Socket {
-    pub fn new(protocol: Protocol) -> Self {
+    pub fn new(family: Family, protocol: Protocol) -> Self {
         Self {
+            family,
             protocol,
             state: State::New,
-            local: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0),
+            local: SocketAddr::new(family.unspecified(), 0),
+            bound_to: family.unspecified(),
             remote: None,
             owes_connect_result: false,
             backlog: VecDeque::new(),
@@ -72,31 +82,26 @@ impl Socket {
             is_read_shut: false,
             is_write_shut: false,
             error: None,
-            options: BTreeMap::new(),
+            options: Options::default(),
+            last_sent: 0,
+            heard_at: 0,
             wakeups: Wakeups::default(),
         }
     }
 
-    /// Returns the first two words of an option at `SOL_SOCKET`, which are 0 if it is not set.
-    pub fn option(&self, name: i32) -> [u64; 2] {
-        let mut words = [[0; 8]; 2];
-        let value = self
-            .options
-            .get(&(libc::SOL_SOCKET, name))
-            .into_iter()
-            .flatten();
-        words
-            .as_flattened_mut()
-            .iter_mut()
-            .zip(value)
-            .for_each(|(to, from)| *to = *from);
-        words.map(u64::from_le_bytes)
+    pub fn is_ipv6_only(&self) -> bool {
+        self.options.has(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)
     }
 
     /// Returns whether the socket is bound to `address`, or to its port on every interface.
-    pub fn is_bound_to(&self, address: SocketAddrV4) -> bool {
+    pub fn is_bound_to(&self, address: SocketAddr) -> bool {
+        let has_family = || {
+            self.local.is_ipv4() == address.is_ipv4() || address.is_ipv4() && !self.is_ipv6_only()
+        };
         self.local == address
-            || self.local.port() == address.port() && self.local.ip().is_unspecified()
+            || self.local.port() == address.port()
+                && self.local.ip().is_unspecified()
+                && has_family()
     }
 
     pub const fn has_connection(&self) -> bool {
@@ -106,7 +111,9 @@ impl Socket {
     pub fn events(&self) -> u32 {
         let error = when(self.error.is_some(), ERROR);
         match (self.protocol, self.state) {
-            (Protocol::Udp, _) => error | WRITABLE | when(!self.datagrams.is_empty(), READABLE),
+            (Protocol::Udp, _) => {
+                error | WRITABLE | when(!self.datagrams.is_empty() || self.is_read_shut, READABLE)
+            }
             (_, State::New) => WRITABLE | HANG_UP,
             (_, State::Listening) => when(!self.backlog.is_empty(), READABLE),
             (_, State::Connecting) => 0,
@@ -122,7 +129,7 @@ impl Socket {
 
     /// Returns up to `limit` bytes of the stream without consuming them, or none at its end.
     pub fn peek(&mut self, limit: usize) -> nix::Result<Vec<u8>> {
-        if !self.bytes.is_empty() || self.peer_has_finished && self.protocol == Protocol::Tcp {
+        if !self.bytes.is_empty() || self.peer_has_finished {
             let count = limit.min(self.bytes.len());
             return Ok(self.bytes.make_contiguous()[..count].to_vec());
         }
@@ -136,7 +143,7 @@ impl Socket {
 
     /// Returns how many bytes the stream takes now.
     pub fn room(&mut self) -> nix::Result<usize> {
-        match self.error.take_if(|_| self.protocol == Protocol::Tcp) {
+        match self.error.take() {
             Some(error) => Err(error),
             None if self.is_write_shut || !self.has_connection() => Err(EPIPE),
             None if self.state == State::Connecting || self.credit == 0 => Err(EAGAIN),
@@ -145,9 +152,9 @@ impl Socket {
     }
 
     pub const fn on_reset(&mut self) {
-        self.error = Some(match (self.state, self.protocol) {
-            (State::Connecting, _) => ECONNREFUSED,
-            (_, Protocol::Tcp) if self.peer_has_finished => EPIPE,
+        self.error = Some(match self.state {
+            State::Connecting => ECONNREFUSED,
+            _ if self.peer_has_finished => EPIPE,
             _ => ECONNRESET,
         });
         self.end();
@@ -161,7 +168,7 @@ impl Socket {
     /// Wakes the waiters after one direction was shut down.
     pub fn on_shutdown(&mut self) {
         self.wakeups.all += 1;
-        if self.protocol == Protocol::Tcp && self.peer_has_finished && self.is_write_shut {
+        if self.peer_has_finished && self.is_write_shut {
             self.end();
         }
     }

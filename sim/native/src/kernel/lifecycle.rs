@@ -1,0 +1,123 @@
+//! Loads programs, and frees the threads and processes that have ended.
+
+use std::fs::File;
+
+use rand_chacha::rand_core::Rng;
+
+use super::Kernel;
+use super::calls::futex;
+use super::fs::mapping;
+use super::hardware::SpaceId;
+use super::memory::Memory;
+use super::platform::{Program, Registers};
+use super::signals::{self, IGNORE, SignalInfo};
+use super::tasks::{ChildEvent, Exit, ProcessId, ThreadId, Zombie};
+use crate::error::RunnerError;
+
+/// Loads `program`, from `content` if it is not a file of the host.
+pub(super) fn load(
+    kernel: &mut Kernel,
+    program: &Program,
+    content: Option<File>,
+) -> Result<(SpaceId, Registers), RunnerError> {
+    let mut random = [0; 16];
+    kernel.random.fill_bytes(&mut random);
+    let (space, registers) = kernel.hardware.platform.spawn(program, content, random)?;
+    Ok((
+        kernel.hardware.spaces.borrow_mut().add(Memory(space)),
+        registers,
+    ))
+}
+
+pub(super) fn free_space_if_unused(kernel: &Kernel, space: SpaceId) {
+    if kernel
+        .tasks
+        .processes
+        .values()
+        .all(|process| process.space != space)
+    {
+        kernel.hardware.spaces.borrow_mut().remove(&space);
+    }
+}
+
+pub(super) fn remove_thread(kernel: &mut Kernel, id: ThreadId) {
+    if let Some(thread) = kernel.tasks.threads.remove(&id) {
+        kernel.memory_of(thread.process).set_vector_state(id, None);
+        kernel.fs.disk.forget(id);
+        // Linux also ignores a list that it cannot follow.
+        let _ = futex::abandon_robust_list(kernel, id, &thread);
+        if let Some(file) = thread.blocked.and_then(|blocked| blocked.call.file) {
+            kernel.release(file);
+        }
+    }
+}
+
+/// Frees the processes that have ended, and tells their parents and children.
+pub(super) fn remove_exited(kernel: &mut Kernel) -> Result<(), RunnerError> {
+    let at_disk = kernel
+        .fs
+        .disk
+        .turn()
+        .and_then(|id| kernel.tasks.threads.get(&id))
+        .map(|thread| thread.process);
+    let idle = kernel
+        .tasks
+        .processes
+        .iter()
+        .filter(|(id, _)| Some(**id) != at_disk);
+    for (id, exit) in Vec::from_iter(idle.filter_map(|(id, process)| Some((*id, process.exit?)))) {
+        if mapping::try_write_back(kernel)? {
+            remove_process(kernel, id, exit);
+        }
+    }
+    Ok(())
+}
+
+fn remove_process(kernel: &mut Kernel, id: ProcessId, exit: Exit) {
+    for thread in kernel.tasks.threads_of(id) {
+        remove_thread(kernel, thread);
+    }
+    let Some(process) = kernel.tasks.processes.remove(&id) else {
+        return;
+    };
+    for descriptor in process.descriptors.0.values() {
+        kernel.close(id, descriptor.file);
+    }
+    kernel.fs.release(process.directory);
+    free_space_if_unused(kernel, process.space);
+    kernel
+        .tasks
+        .zombies
+        .retain(|_, zombie| zombie.parent != Some(id));
+    for child in kernel.tasks.select(|child| child.parent == Some(id)) {
+        kernel.tasks[child].parent = None;
+        let info = SignalInfo::sent_by(id, kernel.tasks[child].parent_death_signal, libc::SI_USER);
+        signals::send(kernel, child, None, info);
+    }
+    let action = process
+        .parent
+        .map(|parent| kernel.tasks[parent].action(libc::SIGCHLD));
+    // The runner waits for the processes that it has started, and `init` reaps orphans.
+    if action.map_or(process.origin == id, |action| {
+        action.handler != IGNORE && !action.has(libc::SA_NOCLDWAIT)
+    }) {
+        let cpu_time = process.cpu_time + process.children_cpu_time;
+        kernel.tasks.zombies.insert(
+            id,
+            Zombie {
+                parent: process.parent,
+                group: process.group,
+                exit,
+                cpu_time,
+            },
+        );
+    }
+    if let Some(parent) = process.parent {
+        let info = SignalInfo {
+            signal: process.exit_signal,
+            ..SignalInfo::of_child(id, ChildEvent::Ended(exit))
+        };
+        signals::send(kernel, parent, None, info);
+    }
+    kernel.scheduler.has_news = true;
+}

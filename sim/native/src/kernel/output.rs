@@ -1,0 +1,34 @@
+//! Limits the standard output and standard error of a machine, which a run keeps in memory.
+
+use super::memory::SECOND;
+use crate::error::RunnerError;
+
+pub(crate) const MIB_PER_SECOND: usize = 8;
+pub(crate) const MIB_PER_BOOT: usize = 256;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Stream {
+    Output,
+    Error,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct OutputMeter {
+    second: u64,
+    bytes_in_second: usize,
+    bytes: usize,
+}
+
+impl OutputMeter {
+    pub const fn count(&mut self, bytes: usize, now: u64) -> Result<(), RunnerError> {
+        if self.second != now / SECOND {
+            (self.second, self.bytes_in_second) = (now / SECOND, 0);
+        }
+        self.bytes_in_second += bytes;
+        self.bytes += bytes;
+        if self.bytes_in_second > MIB_PER_SECOND << 20 || self.bytes > MIB_PER_BOOT << 20 {
+            return Err(RunnerError::LogLimit);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,90 @@
+//! Compares the interfaces that servers use with Linux's, through short shell and Perl programs.
+
+use super::{assert_same_as_linux, perl, shell};
+
+#[test]
+fn a_null_path_is_a_bad_address() {
+    assert_same_as_linux(&perl(
+        r#"$b = " " x 256; show syscall(262, 0, 0, $b, 0), $!"#,
+    ));
+}
+
+#[test]
+fn processes_and_signals() {
+    assert_same_as_linux(&shell(
+        r#"trap 'echo "> caught"' USR1; kill -USR1 $$
+           echo "> $(yes | head -n 50000 | wc -c)"
+           sleep 100 & kill $!; wait $!; echo "> $?"
+           (exit 3); echo "> $?"
+           /no/such/program; echo "> $?"
+           sh -c 'kill -SEGV $$'; echo "> $?""#,
+    ));
+}
+
+#[test]
+fn process_groups_and_job_control() {
+    assert_same_as_linux(&perl(
+        r#"use POSIX; $child = fork or do { sleep 100; exit }; setpgid($child, 0);
+           for (STOP, KILL) { kill "-$_", $child; show waitpid(-$child, WUNTRACED) == $child, ${^CHILD_ERROR_NATIVE} }
+           $SIG{CHLD} = IGNORE; fork or exit; show wait"#,
+    ));
+}
+
+#[test]
+fn fifos_new_programs_and_descriptor_links() {
+    assert_same_as_linux(&shell(
+        r#"mkfifo fifo; echo "> through" >fifo & cat fifo; echo "> piped" | cat /dev/fd/0
+           cp /bin/sh copy; printf '#!./copy -e\necho "> $0 $1 $(cat /proc/$$/comm)"' >script
+           ./script; echo "> $?"; chmod +x script; ./script word"#,
+    ));
+}
+
+#[test]
+fn resource_limits() {
+    assert_same_as_linux(&shell(
+        r#"(ulimit -f 1; trap '' XFSZ; head -c 9999 /dev/zero >file); echo "> $? $(wc -c <file)"
+           (ulimit -n 5; exec 7<file); echo "> $?""#,
+    ));
+}
+
+#[test]
+fn shared_memory_and_futexes_between_processes() {
+    // The two processes have the word at different addresses.
+    assert_same_as_linux(&perl(
+        r#"$id = shmget(0, 4096, 0600) + 0; $word = syscall(30, $id, 0, 0); shmctl($id, 0, 0);
+           fork or exit -syscall(202, syscall(30, $id, 0, 0), 0, 0, 0);
+           for (1..10000) { last if syscall(202, $word, 1, 1); select undef, undef, undef, 0.01 }
+           wait; shmctl($id, 2, $status); show $?, unpack("x48 Q x32 Q", $status);
+           syscall(67, $word); show syscall(30, $id, 0, 0)"#,
+    ));
+}
+
+#[test]
+fn signalfd_and_posix_timers() {
+    assert_same_as_linux(&perl(
+        r#"$mask = pack "Q", 1 << 13; syscall(14, 0, $mask, 0, 8); $fd = syscall(289, -1, $mask, 8, 0);
+           syscall(222, 1, 0, $id = "1234"); syscall(223, unpack("l", $id), 0, $time = pack("Q4", 0, 0, 0, 1000), 0);
+           show syscall(0, $fd, $info = " " x 256, 256), unpack("l3", $info)"#,
+    ));
+}
+
+#[test]
+fn a_named_unix_socket_passes_a_descriptor() {
+    assert_same_as_linux(&perl(
+        r#"use IO::Socket::UNIX; $listener = IO::Socket::UNIX->new(Local => "s", Listen => 1);
+           $client = IO::Socket::UNIX->new("s"); $server = $listener->accept; show $client->peerpath, -S "s";
+           pipe R, W; $byte = "x"; $list = pack "PQ", $byte, 1; $control = pack "Ql4", 20, 1, 1, fileno W, 0;
+           $header = pack "QQPQPQQ", 0, 0, $list, 1, $control, 24, 0;
+           show syscall(46, fileno $client, $header, 0); close W; show syscall(47, fileno $server, $header, 0);
+           open W, ">&=", unpack("x16 l", $control); print W "passed"; close W; show <R>;
+           close $listener; IO::Socket::UNIX->new("s"); show $!"#,
+    ));
+}
+
+#[test]
+fn netlink_lists_the_loopback_address_first() {
+    assert_same_as_linux(&perl(
+        r#"socket S, 16, 3, 0; send S, pack("LSSLLC x3", 20, 22, 0x301, 7, 0, 2), 0; recv S, $reply, 9999, 0;
+           show unpack("x4 SSL x4 C4 L SS C4", $reply)"#,
+    ));
+}

@@ -1,0 +1,66 @@
+//! Generates the manual's list of system calls from their table.
+
+use std::collections::BTreeMap;
+
+use crate::kernel::calls::table::{NOTES, PRIVILEGED, REFUSED};
+use crate::kernel::fs::proc::{MACHINE_FILES, PROCESS_FILES};
+
+const PAGE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../docs/reference/emulated-kernel.md"
+);
+const MARKER: &str = "<!-- The rest is generated from the table of calls. -->\n";
+
+fn list(names: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut names = Vec::from_iter(
+        names
+            .into_iter()
+            .map(|name| format!("`{}`", name.to_string())),
+    );
+    names.sort();
+    names.join(", ")
+}
+
+#[test]
+fn the_generated_list_of_calls_is_up_to_date() {
+    let mut by_note = BTreeMap::<String, Vec<_>>::new();
+    let refused = REFUSED
+        .iter()
+        .map(|(error, calls)| (*calls, format!("Refused with `{error:?}`.")));
+    for (calls, note) in NOTES
+        .iter()
+        .map(|(calls, note)| (*calls, note.to_string()))
+        .chain(refused)
+    {
+        by_note.entry(note).or_default().extend(calls);
+    }
+    let complete = list(
+        by_note
+            .remove("")
+            .unwrap()
+            .iter()
+            .map(syscalls::Sysno::name),
+    );
+    let mut rows = Vec::from_iter(
+        by_note
+            .iter()
+            .map(|(note, calls)| format!("| {} | {note} |\n", list(calls))),
+    );
+    rows.sort();
+    let old = std::fs::read_to_string(PAGE).unwrap();
+    let new = format!(
+        "{}{MARKER}\n| call | difference from Linux |\n|---|---|\n{}\n\
+         These calls have no limits of their own: {complete}.\n\n\
+         These fail with `EPERM`, as for any ordinary user: {}.\n\n\
+         `/proc` has {}.\n\n`/proc/PID` has `cwd`, `exe`, `fd`, `root` and `task`, and the files {}.\n",
+        old.split_once(MARKER).unwrap().0,
+        rows.concat(),
+        list(PRIVILEGED),
+        list(MACHINE_FILES.iter().map(|file| file.0)),
+        list(PROCESS_FILES.iter().map(|file| file.0))
+    );
+    if std::env::var_os("UPDATE_GENERATED").is_some() {
+        return std::fs::write(PAGE, new).unwrap();
+    }
+    assert!(old == new, "run this test with UPDATE_GENERATED=1");
+}
