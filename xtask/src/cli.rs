@@ -7,7 +7,7 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    bench_server, browser, check_api, check_install, ci, compare_profiles, coverage,
+    bench_server, browser, check_api, check_install, ci, compare_profiles, conformance, coverage,
     harness_template, pgo, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
@@ -38,6 +38,8 @@ enum Task {
     CheckApi(check_api::Arguments),
     /// Install `synod` from a git URL and from `cargo package` output, and run a sweep with each
     CheckInstall,
+    /// Compare the emulated kernel with Linux, on the test suites of CPython and Go
+    Conformance(conformance::Arguments),
     /// Search random schedules of in-memory replicas for a violation
     Explore(Forwarded),
     /// Visit every state of small, bounded models of the replicas
@@ -78,6 +80,7 @@ pub fn main() -> ExitCode {
         Task::CompareProfiles => compare_profiles::run(),
         Task::CheckApi(arguments) => check_api::run(root, &arguments),
         Task::CheckInstall => check_install::run(root),
+        Task::Conformance(arguments) => conformance::run(root, &arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
         Task::TextbookBugs(arguments) => textbook_bugs::run(root, &arguments),
         Task::Coverage(arguments) => coverage::run(root, &arguments),

@@ -12,6 +12,7 @@ mod check_install;
 mod ci;
 mod cli;
 mod compare_profiles;
+mod conformance;
 mod coverage;
 mod harness_template;
 mod llvm;
