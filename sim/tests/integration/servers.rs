@@ -87,7 +87,7 @@ fn a_refusal_that_the_server_outlives_does_not_excuse_its_exit() {
             &SERVER.replace("SECOND_BOOT", &format!("{earlier} {bug}")),
             "",
         );
-        let result = run(folder.path(), SWEEP);
+        let result = run(folder.path(), "--server server.toml replay s.toml --seed 0");
         assert_eq!(result.status, Some(1), "{}", result.stderr);
         for part in [
             "unexplained-halt",
