@@ -326,6 +326,7 @@ impl Disk {
             );
         }
         found.extend(self.directory.unsynced_changes());
+        found.extend(self.unsynced_truncations());
         self.dedup_atomic_blocks(found)
     }
 }

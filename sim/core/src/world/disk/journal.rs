@@ -134,6 +134,19 @@ impl Disk {
         }
     }
 
+    /// Returns the truncations in the journal. Each also puts its file's length at risk, even if later writes
+    /// have restored that.
+    pub(super) fn unsynced_truncations(&self) -> impl Iterator<Item = UnsyncedItem> {
+        let truncations = self
+            .journal
+            .iter()
+            .filter(|entry| matches!(entry.change, MetadataChange::Length(_)));
+        let files = truncations.filter_map(|entry| self.directory.last_known_name(entry.file));
+        files.flat_map(|file| {
+            [UnsyncedPart::Resizing, UnsyncedPart::Length].map(|part| UnsyncedItem { file, part })
+        })
+    }
+
     fn shortest_prefix_with(&self, items: &[UnsyncedItem]) -> usize {
         let mut names = self.directory.unsynced_changes();
         let changes = self.journal.iter().map(|entry| match entry.change {
@@ -143,7 +156,7 @@ impl Disk {
                     .last_known_name(entry.file)
                     .map(|file| UnsyncedItem {
                         file,
-                        part: UnsyncedPart::Length,
+                        part: UnsyncedPart::Resizing,
                     })
             }
         });
