@@ -96,7 +96,8 @@
 //! | A third of the ring was written since the newest snapshot. | A snapshot is taken. |
 //! | Half was, and uncommitted slots keep a snapshot from freeing it. | They are copied to the end first. |
 //! | Three quarters are in use. | The older snapshot is given up. If that is not enough, the node takes no new commands. |
-//! | No snapshot can make room, and a record does not fit or uncommitted slots crowd the ring. | The log is relocated to a ring of twice the capacity. |
+//! | No snapshot can make room, and a record does not fit or uncommitted slots crowd the ring. | The log is relocated to a ring of twice the capacity. If the disk lacks the space, the old ring stays in use until the next attempt. |
+//! | The leader asks for more room than a quarter of the ring. | The ring grows in the same way, before the replica reports the room. |
 
 use synod_port::files::{DiskError, FileName, OpId};
 

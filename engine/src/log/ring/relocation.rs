@@ -23,6 +23,9 @@ pub(super) struct Relocation {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum RelocationStatus {
     Running,
+    /// The attempt has failed before the rename, and its file is being removed.
+    Discarded,
+    /// A later step has failed, and must be repeated.
     Failed,
     Durable,
 }
@@ -71,7 +74,7 @@ impl Relocation {
             DiskOp::Rename { .. } | DiskOp::SyncDir => Some(step),
             _ => {
                 disk.remove(self.temporary);
-                None
+                return RelocationStatus::Discarded;
             }
         };
         RelocationStatus::Failed

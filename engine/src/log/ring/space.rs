@@ -6,6 +6,10 @@ use crate::log::disk::Disk;
 use crate::log::snapshot_files::SnapshotFiles;
 use crate::log::store::{Compaction, SpaceLevel, StoreEvent};
 
+/// The capacity that a ring needs for each byte of room. An election and a rewrite each log an uncommitted
+/// value again, and the last quarter stays free.
+const CAPACITY_PER_ROOM: u64 = 4;
+
 /// The state of a ring's space management.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RingSpace {
@@ -41,12 +45,20 @@ impl RingSpace {
     ) -> Option<StoreEvent> {
         let capacity = writer.state().header.capacity;
         let is_crowded = |writer: &RingWriter| writer.used_bytes() > capacity / 4 * 3;
-        if (std::mem::take(&mut self.has_hit_full_disk) || is_crowded(writer))
+        let has_hit_full_disk = std::mem::take(&mut self.has_hit_full_disk);
+        if has_hit_full_disk {
+            // A growth may have been cancelled, and may still be needed.
+            self.measured_at = Default::default();
+        }
+        if (has_hit_full_disk || is_crowded(writer))
             && let Some(base) = snapshots.keep_newest_only(disk)
         {
             writer.trim(base.group);
         }
-        if self.is_low != is_crowded(writer) {
+        let needed = CAPACITY_PER_ROOM * compaction.room_bytes;
+        let lacks_room = needed > writer.durable_capacity();
+        // A brief shortage tells the replica that its room does not fit.
+        if self.is_low != (is_crowded(writer) || lacks_room && has_hit_full_disk) {
             self.is_low = !self.is_low;
             self.room_bytes = 0;
             let level = if self.is_low {
@@ -56,8 +68,13 @@ impl RingSpace {
             };
             return Some(StoreEvent::Space(level));
         }
-        // A ring keeps no reserve. It grows if the uncommitted values do not fit.
-        if std::mem::replace(&mut self.room_bytes, compaction.room_bytes) < compaction.room_bytes {
+        if lacks_room {
+            if writer.can_grow() {
+                writer.grow(needed);
+            }
+        } else if std::mem::replace(&mut self.room_bytes, compaction.room_bytes)
+            < compaction.room_bytes
+        {
             return Some(StoreEvent::Room(compaction.room_bytes));
         }
         if compaction.is_running {
@@ -67,11 +84,9 @@ impl RingSpace {
         let request =
             request.and_then(|applied| self.compaction_request(writer, snapshots, applied));
         self.is_too_small &= self.is_low && request.is_none();
-        if request.is_none() && writer.is_blocked()
-            || self.is_too_small && writer.is_between_commits()
-        {
+        if (request.is_none() && writer.is_blocked() || self.is_too_small) && writer.can_grow() {
             self.is_too_small = false;
-            writer.grow();
+            writer.grow(0);
         }
         request
     }

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use synod_port::files::{FileName, OpId};
+use synod_port::files::{DiskError, FileName, OpId};
 use synod_port::memory::{MemoryOp, fence};
 
 use super::injected;
@@ -72,6 +72,8 @@ pub(super) struct RingWriter {
     has_new_header: bool,
     /// Whether the file must be replaced before the next commit.
     must_relocate: bool,
+    /// Whether the running relocation only enlarges the ring, so that the old file stays usable.
+    is_growing: bool,
     durable: Commit,
     /// The promise and the last record that were reported as durable. `None` until the log is open.
     reported: Option<(Ballot, Lsn)>,
@@ -104,6 +106,7 @@ impl RingWriter {
             file: state.file(),
             has_new_header: false,
             must_relocate: !found.is_usable,
+            is_growing: false,
             durable: Commit {
                 header: state.header,
                 end: state.end,
@@ -214,13 +217,31 @@ impl RingWriter {
             && self.fitting_records().0 == 0
     }
 
-    /// Doubles the capacity with the next relocation, until the queued records fit.
-    pub(super) fn grow(&mut self) {
-        let needed = batch_bytes(self.used_bytes());
+    pub(super) const fn durable_capacity(&self) -> u64 {
+        self.durable.header.capacity
+    }
+
+    /// Whether the writer is free, and no growth has failed recently.
+    pub(super) const fn can_grow(&self) -> bool {
+        self.is_between_commits() && !self.must_relocate && self.backoff.until().is_none()
+    }
+
+    /// Doubles the capacity with the next relocation, until it has `min_bytes` and the queued records fit.
+    pub(super) fn grow(&mut self, min_bytes: u64) {
+        let needed = batch_bytes(self.used_bytes()).max(min_bytes);
         let capacity = &mut self.state.header.capacity;
-        self.must_relocate |= *capacity < MAX_CAPACITY;
+        self.is_growing = *capacity < MAX_CAPACITY;
+        self.must_relocate = self.is_growing;
         let factor = needed.div_ceil(*capacity).next_power_of_two().max(2);
         *capacity = (*capacity * factor).min(MAX_CAPACITY);
+    }
+
+    /// Returns to the old file, in which commits and snapshots may still make room.
+    const fn cancel_growth(&mut self) {
+        let old = self.durable.header;
+        let header = self.edit_header();
+        (header.number, header.sequence, header.capacity) =
+            (old.number, old.sequence, old.capacity);
     }
 
     /// Moves the log to a new file, once the running commit has ended.
@@ -351,6 +372,8 @@ impl RingWriter {
     fn start_relocation(&mut self, disk: &mut Disk<'_>) {
         (self.state.header.number, self.state.header.sequence) = (self.next_number, 1);
         self.next_number += 1;
+        // The delay after a cancelled growth must not restart this relocation.
+        self.backoff.cancel();
         self.has_new_header = false;
         self.activity =
             Activity::Relocating(Relocation::start(&self.state, disk), self.next_commit());
@@ -377,7 +400,15 @@ impl RingWriter {
             Activity::Relocating(relocation, commit) => {
                 match relocation.on_disk(op, result, disk) {
                     RelocationStatus::Running => return,
-                    RelocationStatus::Failed => return self.backoff.start(now),
+                    RelocationStatus::Discarded
+                        if self.is_growing && *result == Err(DiskError::NoSpace) =>
+                    {
+                        self.backoff.start(now);
+                        self.cancel_growth();
+                    }
+                    RelocationStatus::Discarded | RelocationStatus::Failed => {
+                        return self.backoff.start(now);
+                    }
                     RelocationStatus::Durable => {
                         let commit = *commit;
                         self.backoff.reset();
@@ -394,7 +425,7 @@ impl RingWriter {
             &mut Activity::Writing(_, commit) => return self.switch_to(commit, disk, probe),
             &mut Activity::Switching(_, commit) => self.on_committed(commit),
         }
-        self.activity = Activity::Idle;
+        (self.activity, self.is_growing) = (Activity::Idle, false);
         self.advance(disk, probe);
     }
 

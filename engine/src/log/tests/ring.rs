@@ -292,6 +292,22 @@ fn ring_grows_for_a_record_that_no_snapshot_makes_room_for() {
 }
 
 #[test]
+fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
+    let mut host = open_host(4, FullProbe::new(None));
+    host.disk.full = true;
+    host.append(20_000);
+    host.promise();
+    (0..50).for_each(|_| host.complete());
+    assert_eq!((host.promised, host.acked), (host.requested, 0));
+    host.disk.full = false;
+    host.run_until_idle();
+    assert_eq!(host.acked, 1);
+    host.restart(true);
+    host.run_until_idle();
+    assert_eq!(host.base.len(), 1);
+}
+
+#[test]
 fn host_without_memory_operations_halts() {
     let (mut files, mut ops, mut out) = (
         formatted(&config(), ring_of(4)),
