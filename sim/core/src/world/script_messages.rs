@@ -123,6 +123,7 @@ pub fn describe_outcome(outcome: &Outcome) -> String {
 #[must_use]
 pub fn describe(expectation: &Expectation) -> String {
     match expectation {
+        Expectation::Leader(ReplicaTarget::Leader) => "the leader to remain leader".to_owned(),
         Expectation::Leader(among) => format!("a leader among {}", replicas(among)),
         Expectation::NoLeader(among) => format!("no leader among {}", replicas(among)),
         Expectation::Value { key, is } => {
