@@ -65,6 +65,16 @@ impl ExecOptions {
     }
 }
 
+/// Raises the default of `--hang-after`. One boot of a large server takes seconds, and a run can have dozens.
+pub(crate) fn with_server_defaults(command: clap::Command) -> clap::Command {
+    command
+        .mut_args(|argument| match argument.get_long() {
+            Some("hang-after") => argument.default_value("20m"),
+            _ => argument,
+        })
+        .mut_subcommands(with_server_defaults)
+}
+
 /// Warns if `command` will not run the engine of `--exec` or `--server`.
 pub(crate) fn warn_if_unused(command: &Command, matches: &ArgMatches) {
     let Some(option) = arguments().into_iter().next() else {

@@ -301,7 +301,10 @@ enum Invocation {
 
 fn parse(arguments: &[OsString]) -> Result<(Invocation, clap::ArgMatches), clap::Error> {
     let mut command = definition();
-    let matches = command.try_get_matches_from_mut(arguments)?;
+    let mut matches = command.try_get_matches_from_mut(arguments)?;
+    if matches.contains_id("server") {
+        matches = exec::with_server_defaults(definition()).try_get_matches_from(arguments)?;
+    }
     if let Some(("sweep", sweep)) = matches.subcommand()
         && let Some(message) = sweep::resume_conflict(sweep)
     {
@@ -369,6 +372,22 @@ mod tests {
     #[test]
     fn argument_definitions_are_consistent() {
         definition().debug_assert();
+    }
+
+    #[test]
+    fn a_server_changes_only_the_default_of_hang_after() {
+        let seconds = |line: &str| {
+            let (_, matches) = parse(&Vec::from_iter(line.split(' ').map(OsString::from))).unwrap();
+            let sweep = matches.subcommand_matches("sweep").unwrap();
+            sweep
+                .get_one::<std::time::Duration>("hang_after")
+                .unwrap()
+                .as_secs()
+        };
+        assert_eq!(seconds("synod sweep"), 120);
+        assert_eq!(seconds("synod --server x sweep"), 1200);
+        assert_eq!(seconds("synod sweep --server x"), 1200);
+        assert_eq!(seconds("synod sweep --server x --hang-after 2m"), 120);
     }
 
     #[test]

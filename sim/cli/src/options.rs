@@ -176,7 +176,7 @@ pub struct WorkerOptions {
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
     pub jobs: Option<NonZero<usize>>,
     /// Report a hang if a run uses this much CPU time, or is blocked for ten times as long. `--set
-    /// longer=N` multiplies the limit by N, and --server by 10
+    /// longer=N` multiplies the limit by N. With --server, the default is 20m
     #[arg(
         long,
         env = "SYNOD_HANG_AFTER",

@@ -95,9 +95,7 @@ impl WorkerPool<'_> {
     }
 
     fn hang_after(&self) -> Duration {
-        // Emulating one boot of a large server takes several seconds, and a run can have dozens.
-        let factor = synod_adapter::server::installed().map_or(1, |_| 10);
-        run_length::time_limit(self.hang_after.saturating_mul(factor), self.settings.length)
+        run_length::time_limit(self.hang_after, self.settings.length)
     }
 
     fn is_draining(&self) -> bool {
