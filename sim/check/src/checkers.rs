@@ -40,6 +40,7 @@ mod log_checker;
 mod log_matching;
 pub(crate) mod log_order;
 mod match_index;
+pub(crate) mod mutual_exclusion;
 mod one_leader;
 pub mod prefix;
 pub mod progress;

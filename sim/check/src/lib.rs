@@ -50,6 +50,8 @@
 //! ```
 
 pub mod checkers;
+#[doc(hidden)]
+pub mod internal;
 pub mod panics;
 pub mod reason;
 #[doc(hidden)]

@@ -3,16 +3,14 @@
 //! The clients know when the holder's time to live ends. They aim requests at the moments just before,
 //! and draw renewals that add little to it. A holder prefers to act during a fault.
 
-mod checker;
-
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
 use synod_adapter::time::Span;
+use synod_check::internal::LockChecker;
 use synod_scenario::choices::Topic;
 
-pub(crate) use self::checker::LockChecker;
 use super::cluster::DynCluster;
 use super::config::RunConfig;
 use super::machine::Command;

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::server::{LockAction, LockRequest, TaskOutcome};
 use synod_adapter::time::{Instant, Span};
-use synod_check::reason::FailureReason;
 
-synod_check::reasons! {
+use crate::reason::FailureReason;
+
+crate::reasons! {
     two_holders(second: Detail, lock: Detail, first: Detail, left: Detail, request: Cause) =
         "{second} acquired {lock} while {first} held it, with {left} left of the time to live of its {request}";
     lock_acquisition() = "acquisition";
@@ -21,18 +22,21 @@ synod_check::reasons! {
 const TOLERANCE: Span = Span::from_millis(2);
 const MILLION: u64 = 1_000_000;
 
+/// Follows the holder of each lock.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LockChecker {
+pub struct LockChecker {
     /// The request on which the holder of each lock relies.
     grants: BTreeMap<FaultNumber, LockRequest>,
     /// The rate of the fastest clock so far, in parts per million above the true one.
     drift: u64,
     /// The number of acquisitions that were answered while the lock was held.
     pub checked: u64,
+    /// The first time that a lock had two holders.
     pub violation: Option<FailureReason>,
 }
 
 impl LockChecker {
+    /// Shortens every time to live, because a clock runs fast by `ppm`.
     pub fn allow_for_drift(&mut self, ppm: i32) {
         self.drift = self.drift.max(u64::try_from(ppm).unwrap_or(0));
     }
@@ -48,6 +52,7 @@ impl LockChecker {
         Some((grant.owner, self.time_left(grant, now)?))
     }
 
+    /// Handles a request that a client sends.
     pub fn on_request(&mut self, request: &LockRequest) {
         // A release has a time to live of 0. Like a renewal, it may shorten the lock without a reply.
         let left = self
@@ -58,6 +63,7 @@ impl LockChecker {
         }
     }
 
+    /// Handles the reply to `request`.
     pub fn on_outcome(&mut self, request: &LockRequest, outcome: TaskOutcome, now: Instant) {
         let holder = self.holder(request.lock, now);
         self.checked += u64::from(

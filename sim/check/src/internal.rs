@@ -1,0 +1,3 @@
+//! Items that only Synod's own crates use. They can change in any release.
+
+pub use crate::checkers::mutual_exclusion::LockChecker;
