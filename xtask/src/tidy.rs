@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::workspace::{files_below, read};
 
+mod engine_kinds;
 mod files;
 mod imports;
 mod kinds;
@@ -24,6 +25,7 @@ pub fn run(root: &Path) -> Result<()> {
             Ok(source) => {
                 problems.extend(files::check_module_comment(&source));
                 problems.extend(files::check_includes(&source));
+                problems.extend(engine_kinds::check(&source));
                 problems.extend(imports::check(&source));
                 problems.extend(kinds.add(&source));
                 phrases.add(&source);

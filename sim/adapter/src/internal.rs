@@ -1,24 +1,16 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+mod platform;
+mod runner;
+
 use std::ops::Range;
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
+pub use self::platform::{OperatorFeedback, Platform};
+pub use self::runner::{Runner, default_platform, default_runner};
 use crate::Node;
-
-/// What an engine declares about the machines on which it runs.
-#[derive(Clone, Copy, Default, Debug)]
-pub struct Platform {
-    /// Whether files behave as on Linux, behind a page cache.
-    ///
-    /// A kill leaves a prefix of a write. An operation that fails with an I/O error changes nothing that is
-    /// visible, unless it is an fsync. A [`MemoryOp::Store`] is a write that completes at once, and
-    /// [`DiskOp::SyncDir`] is `syncfs`. A journal orders truncations along with names.
-    pub has_page_cache: bool,
-    /// Whether the plan of a run starts only once no machine [is starting](OperatingSystem::is_starting).
-    pub has_startup: bool,
-}
 
 /// The part of a disk operation that [`DiskOp`] cannot express.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -20,7 +20,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::internal::{OperatingSystem, Platform};
+use crate::internal::{OperatingSystem, Platform, Runner};
 use crate::log_event::{LogEvent, LogEventKind, ProtocolFamily};
 use crate::membership::{
     CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature,
@@ -443,7 +443,7 @@ pub trait Subject: Sync {
         None
     }
 
-    /// Returns the runner, if replicas are unmodified programs on an emulated kernel.
+    /// Returns the server, if replicas are unmodified programs on an emulated kernel.
     #[doc(hidden)]
     fn native_server(&self) -> Option<&dyn NativeServer> {
         None
@@ -452,7 +452,14 @@ pub trait Subject: Sync {
     /// Returns what the engine declares about its machines.
     #[doc(hidden)]
     fn declared_platform(&self) -> Platform {
-        Platform::default()
+        self.native_server()
+            .map_or_else(Platform::default, NativeServer::platform)
+    }
+
+    /// Returns the runner, if replicas are other processes.
+    #[doc(hidden)]
+    fn runner(&self) -> Option<Box<dyn Runner + '_>> {
+        Some(Box::new(self.native_server()?))
     }
 
     /// Returns the engine's assumptions about the links between replicas.

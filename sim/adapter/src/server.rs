@@ -1,6 +1,7 @@
 //! What the simulator needs to know about an unmodified server, beyond its [`Subject`].
 
 use crate::ids::FaultNumber;
+use crate::internal::{OperatorFeedback, Platform, Runner};
 use crate::process::Subject;
 use crate::time::Instant;
 use crate::{FileName, Node, Span, catalog};
@@ -32,9 +33,9 @@ pub trait NativeServer: Sync {
         None
     }
 
-    /// Returns the entry of `tolerates` that covers the kind of fault `fault`.
-    fn class_of(&self, _fault: &str) -> Option<String> {
-        None
+    /// Returns the server's [declarations](Subject::declared_platform).
+    fn platform(&self) -> Platform {
+        self.features().into()
     }
 
     /// Removes the reason why the runner has given up a run, whose verdict then means nothing.
@@ -48,6 +49,58 @@ pub trait NativeServer: Sync {
 
     /// Calls `run` twice, and describes the first system call that differs, if there is one.
     fn first_differing_call(&self, run: &mut dyn FnMut()) -> Option<String>;
+}
+
+impl Runner for &dyn NativeServer {
+    fn option(&self) -> &'static str {
+        "--server"
+    }
+
+    fn provenance(&self) -> Vec<(&'static str, &str)> {
+        NativeServer::provenance(*self).into()
+    }
+
+    fn identity(&self) -> u64 {
+        NativeServer::identity(*self)
+    }
+
+    fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {
+        self.first_differing_call(run)
+    }
+
+    fn real_name(&self, name: FileName) -> Option<String> {
+        NativeServer::real_name(*self, name)
+    }
+
+    fn take_error(&self) -> Option<String> {
+        NativeServer::take_error(*self)
+    }
+
+    fn take_unrecognised_replies(&self) -> Vec<String> {
+        NativeServer::take_unrecognised_replies(*self)
+    }
+}
+
+impl From<Features> for Platform {
+    fn from(features: Features) -> Self {
+        Self {
+            has_page_cache: false,
+            has_startup: false,
+            needs_warm_up: features.needs_warm_up,
+            is_boot_costly: true,
+            lists_tolerated_faults: true,
+            uses_server_suite: true,
+            has_open_options: true,
+            is_unmodifiable: true,
+            explains_halts: true,
+            limits_own_steps: true,
+            has_locks: features.has_locks,
+            refuses_old_copies: features.refuses_old_copies,
+            operator: OperatorFeedback::ExitStatus {
+                replaces: features.replaces,
+            },
+        }
+    }
 }
 
 /// The optional parts of a server file.

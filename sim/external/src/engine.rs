@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
+use synod_adapter::internal::Runner;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
@@ -18,6 +19,7 @@ use crate::handshake::{self, CommandName, Handshake, Storage, Suite};
 use crate::peer_messages::{PeerFrames, Role, ballot_as};
 use crate::pool::Pool;
 use crate::replica::Replica;
+use crate::runner::ChildRunner;
 use crate::workload::ChildWorkload;
 
 /// The engine that this process tests, if it is an external one.
@@ -134,6 +136,10 @@ impl Engine {
 }
 
 impl Subject for Engine {
+    fn runner(&self) -> Option<Box<dyn Runner + '_>> {
+        Some(Box::new(ChildRunner(self)))
+    }
+
     fn name(&self) -> &'static str {
         &self.0.handshake.name
     }

@@ -44,6 +44,7 @@ mod process_tree;
 mod protocol;
 mod records;
 mod replica;
+mod runner;
 mod transcript;
 mod workload;
 

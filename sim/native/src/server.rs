@@ -20,7 +20,7 @@ use synod_adapter::{
     catalog,
 };
 use synod_external::Engine;
-use synod_scenario::internal::warning;
+use synod_scenario::internal::{is_within, warning};
 use synod_scenario::problem::{LoadError, Source};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
@@ -30,7 +30,7 @@ use crate::frames::{FrameReader, role_of_sender};
 use crate::kernel::fs::mount;
 use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
-use crate::server_file::{self, FaultClass, ServerFile, WireProtocol};
+use crate::server_file::{self, ServerFile, WireProtocol};
 use crate::server_log::Role;
 use crate::trace::cpu;
 use crate::{clients, setup, transcript, trial};
@@ -300,11 +300,12 @@ impl NativeServer for Definition {
         mount::link_target(name)
     }
 
-    fn class_of(&self, fault: &str) -> Option<String> {
-        toml::Value::try_from(FaultClass::of(fault)?)
-            .ok()?
-            .try_into()
-            .ok()
+    fn platform(&self) -> Platform {
+        Platform {
+            has_page_cache: true,
+            has_startup: self.file.bootstrap.is_some() || self.file.ready.is_some(),
+            ..self.features().into()
+        }
     }
 
     fn take_error(&self) -> Option<String> {
@@ -433,13 +434,6 @@ impl Subject for Server {
         }
     }
 
-    fn declared_platform(&self) -> Platform {
-        Platform {
-            has_page_cache: true,
-            has_startup: self.0.file.bootstrap.is_some() || self.0.file.ready.is_some(),
-        }
-    }
-
     fn disks(&self) -> Disks {
         Disks {
             journaled: self.0.file.journaled.unwrap_or(true),
@@ -469,7 +463,7 @@ impl Subject for Server {
     }
 
     fn tolerates(&self, fault: &str) -> bool {
-        FaultClass::of(fault).is_none_or(|class| self.0.file.tolerates.contains(&class))
+        is_within(fault, &self.0.file.tolerates)
     }
 
     fn log_events(&self) -> &'static [LogEventKind] {

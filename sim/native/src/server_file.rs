@@ -11,9 +11,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use regex_lite::Regex;
-use serde::{Deserialize, Deserializer, Serialize, de};
+use serde::{Deserialize, Deserializer, de};
 use synod_adapter::Action;
 use synod_adapter::server::LockAction;
+pub(crate) use synod_scenario::internal::FaultClass;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
@@ -212,59 +213,6 @@ impl ServerFile {
             .chain(&self.ready)
             .chain(of_clients)
             .chain(self.operator.all())
-    }
-}
-
-/// A group of faults.
-#[derive(Deserialize, Serialize, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum FaultClass {
-    /// Partitions, delays and broken connections.
-    Network,
-    /// Killed processes.
-    Kill,
-    /// Crashes that lose unsynced data.
-    PowerLoss,
-    /// Paused or slow processes, and slow or stalled disks.
-    Pause,
-    /// Clocks that jump or drift.
-    Clock,
-    /// Reads, writes and fsyncs that fail. The server may exit.
-    DiskError,
-    /// Full disks. The server may exit.
-    DiskFull,
-    /// Corrupt, unreadable and misplaced sectors. The server may exit.
-    Corruption,
-    /// A restart with an empty disk.
-    DiskLoss,
-    /// A restart with an older copy of the disk.
-    StaleDisk,
-    /// Writes of a killed process that land after its restart.
-    LateWrites,
-    /// A return to the old version during an upgrade.
-    Rollback,
-}
-
-impl FaultClass {
-    /// Returns the class of a scenario's fault, or `None` for an action such as `burst`.
-    pub fn of(fault: &str) -> Option<Self> {
-        Some(match fault {
-            "partition" | "clog" | "slow-link" | "lose" | "duplicate" | "corrupt" | "delay"
-            | "jitter" | "hold-back" => Self::Network,
-            "kill" => Self::Kill,
-            "power-loss" | "reboot" => Self::PowerLoss,
-            "pause" | "slow-cpu" | "slow-disk" | "disk-stall" => Self::Pause,
-            "clock-jump" | "clock-drift" => Self::Clock,
-            "sync-failure" | "write-failure" | "read-failure" => Self::DiskError,
-            "disk-full" | "small-disk" | "tight-disk" => Self::DiskFull,
-            "bit-rot" | "sector-error" | "misdirected-write" => Self::Corruption,
-            "disk-loss" => Self::DiskLoss,
-            "stale-disk" => Self::StaleDisk,
-            "late-writes" => Self::LateWrites,
-            "rollback" => Self::Rollback,
-            _ => return None,
-        })
     }
 }
 

@@ -9,6 +9,7 @@ use synod_reports::aliases::SCENARIOS;
 
 use crate::default_suite::DefaultSuite;
 use crate::fault::{Partition, ReplicaTarget, Side};
+pub use crate::fault_class::{FaultClass, class_of, is_within};
 use crate::problem::{Problem, Source, Warning};
 use crate::select::ReplicaSelection;
 

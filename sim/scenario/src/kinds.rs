@@ -20,6 +20,7 @@ use synod_adapter::time::Span;
 
 use self::Trait::*;
 use crate::choices::PPM_CERTAIN;
+use crate::fault_class::FaultClass;
 pub use crate::fault_host::{Deferred, DiskImpairment, FaultHost, Operation};
 pub use crate::fault_spec::{FaultSpec, Renumber};
 use crate::fault_template::FaultTemplate;
@@ -31,14 +32,15 @@ use crate::lint::subject::ClockDemand;
 use crate::steps::{StepContext, StepConverter};
 use crate::units::{Rate, Time};
 
-/// Declares the kinds of a file. Each is a key in the syntax of `keys!`, and the fields of
+/// Declares the kinds of a file. Each is a key in the syntax of `keys!`, its class, and the fields of
 /// [`FaultKind`] that differ from their defaults.
 macro_rules! kinds {
     ($(
         $(#[doc = $doc:literal])+
-        $name:literal: $value:expr $(, action($synonyms:expr))? => { $($field:ident: $hook:expr,)+ }
+        $name:literal: $value:expr $(, action($synonyms:expr))? => { class: $class:expr, $($field:ident: $hook:expr,)+ }
     )+) => {
         pub(super) const KINDS: &[FaultKind] = &[$(FaultKind {
+            class: $class,
             $($field: $hook,)+
             ..FaultKind::new(Key::new($name, $value, concat!($($doc, "\n"),+))$(.action($synonyms))?)
         }),+];
@@ -115,6 +117,8 @@ pub struct FaultKind {
     /// For a kind that is no action of its own, the table that accepts its keys. With `"invoke"` it
     /// runs just before that step. With `"cluster"` it prepares the run, which waits for the operator.
     pub(crate) written_in: &'static str,
+    /// `None` for an action such as `burst`, and for a fault that needs a capability of its own.
+    pub(crate) class: Option<FaultClass>,
     pub(crate) traits: &'static [Trait],
     /// Reports the errors that the key table cannot express.
     pub(crate) check: fn(&FaultTemplate, &Range<usize>, &mut StepConverter<'_>),
@@ -145,6 +149,7 @@ impl FaultKind {
         Self {
             key,
             written_in: "",
+            class: None,
             traits: &[],
             check: |_, _, _| (),
             conflict: |_, _| None,
@@ -174,7 +179,8 @@ impl FaultKind {
     /// `network.beyond-fault-model`.
     #[must_use]
     pub fn exceeds_model_of(&self, subject: &dyn Subject) -> bool {
-        (self.has(OptIn) || subject.native_server().is_some()) && !subject.tolerates(self.key.name)
+        (self.has(OptIn) || subject.declared_platform().lists_tolerated_faults)
+            && !subject.tolerates(self.key.name)
     }
 
     /// Returns whether the workload, the nemesis and the script wait until the kind has taken effect.

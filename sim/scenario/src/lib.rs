@@ -55,6 +55,7 @@ mod deserializer;
 pub mod embedded;
 pub mod extends;
 pub mod fault;
+mod fault_class;
 mod fault_form;
 mod fault_host;
 mod fault_spec;

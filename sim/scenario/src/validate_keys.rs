@@ -85,11 +85,11 @@ pub(super) fn check_with_warnings(
     (problems, speller.warnings)
 }
 
-fn is_server_option(name: &str) -> bool {
-    let servers = catalog::external()
+fn is_open_option(name: &str) -> bool {
+    let engines = catalog::external()
         .into_iter()
-        .filter(|it| it.native_server().is_some());
-    servers
+        .filter(|it| it.declared_platform().has_open_options);
+    engines
         .flat_map(|it| it.settings())
         .any(|it| it.name == name)
 }
@@ -328,14 +328,14 @@ impl KeyValidator<'_> {
             if name == "name" {
                 self.check_value(name, value, ValueKind::Named(NameCategory::Subject));
             } else if let Some(setting) = known.iter().find(|setting| setting.name == name) {
-                match is_server_option(name) {
-                    true => self.check_server_option(name, value, setting.values),
+                match is_open_option(name) {
+                    true => self.check_open_option(name, value, setting.values),
                     false => self.check_value(name, value, ValueKind::Words(setting.values)),
                 }
             } else {
                 let names = known.iter().map(|setting| setting.name);
-                let is_server = names.clone().any(is_server_option);
-                let names = names.filter(|it| !is_server || is_server_option(it));
+                let has_open = names.clone().any(is_open_option);
+                let names = names.filter(|it| !has_open || is_open_option(it));
                 let hint = suggest(name, names.clone());
                 let mut seen = std::collections::BTreeSet::new();
                 let names: Vec<&str> = ["name"]
@@ -354,7 +354,7 @@ impl KeyValidator<'_> {
     }
 
     /// Validates a placeholder of a server file. It takes any text, but the `listed` ones are usual.
-    fn check_server_option(
+    fn check_open_option(
         &mut self,
         name: &str,
         value: &Spanned<DeValue<'_>>,

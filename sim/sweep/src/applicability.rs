@@ -13,7 +13,7 @@ use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::internal::lifted_assumptions;
+use synod_scenario::internal::{class_of, lifted_assumptions};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw_without_random_faults;
 use synod_scenario::plan::{self, Plan};
@@ -96,11 +96,13 @@ pub fn why_inapplicable(
     let is_beyond = beyond.is_some_and(|beyond| *beyond.get_ref());
     let undeclared = scenario.faults().find(|it| it.exceeds_model_of(subject));
     if let Some(fault) = undeclared.filter(|_| !is_beyond) {
-        let remedy = match subject
-            .native_server()
-            .and_then(|it| it.class_of(fault.verb()))
+        let remedy = match class_of(fault.verb())
+            .filter(|_| subject.declared_platform().lists_tolerated_faults)
         {
-            Some(class) => format!("extend `tolerates` in the server file by \"{class}\""),
+            Some(class) => format!(
+                "extend `tolerates` in the server file by {}",
+                serde_json::json!(class)
+            ),
             None => "declare it in `Subject::tolerates`, or set `detectable = true` if the engine \
                      refuses old copies"
                 .to_owned(),
@@ -129,9 +131,8 @@ pub fn why_inapplicable(
     let own = subject.settings();
     let is_known = |name: &str, value: &String| {
         let setting = own.iter().find(|setting| setting.name == name);
-        // An option of a server file is a placeholder, which takes any text.
         setting.is_some_and(|it| {
-            it.values.contains(&value.as_str()) || subject.native_server().is_some()
+            it.values.contains(&value.as_str()) || subject.declared_platform().has_open_options
         })
     };
     let unsupported = scenario.own.iter().find(|(name, choice)| {

@@ -1,10 +1,9 @@
 //! The version and identity of the running build.
 
-use std::path::Path;
 use std::sync::OnceLock;
 
-use synod_adapter::{Subject, catalog};
-use synod_external::Engine;
+use synod_adapter::catalog;
+use synod_adapter::internal::default_runner;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Facts about the build that only the top crate's build script knows.
@@ -47,24 +46,13 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub fn identity() -> &'static str {
     static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
     static COMMAND_HASH: OnceLock<String> = OnceLock::new();
-    if let Some(command) = Engine::installed().and_then(Subject::command) {
+    if let Some(runner) = default_runner() {
         return COMMAND_HASH.get_or_init(|| {
-            let words = command
-                .split_whitespace()
-                .map(|word| word.trim_matches(['\'', '"']));
-            let files = words.filter(|word| Path::new(word).is_file());
-            let mut bytes = [info().source_hash, command].concat().into_bytes();
-            bytes.extend(
-                files
-                    .flat_map(std::fs::read)
-                    .flat_map(|file| xxh3_64(&file).to_le_bytes()),
-            );
-            format!("{:016x}", xxh3_64(&bytes))
+            format!(
+                "{:016x}",
+                runner.identity() ^ xxh3_64(info().source_hash.as_bytes())
+            )
         });
-    }
-    if let Some(server) = synod_adapter::server::installed() {
-        let hash = server.identity() ^ xxh3_64(info().source_hash.as_bytes());
-        return COMMAND_HASH.get_or_init(|| format!("{hash:016x}"));
     }
     if catalog::external().is_empty() {
         return info().source_hash;

@@ -2,12 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::server::{self, NativeServer};
+use synod_adapter::internal::{Runner, default_runner};
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::{self, Cause, Rerun};
 use synod_core::run::{Recording, RunDetails, RunSpec};
-use synod_external::{Engine, first_differing_line};
 use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
@@ -170,17 +169,10 @@ pub fn execute_in_detail(
             // The final verdict has replaced the run's own failure.
             details.trace.failure = None;
         }
-        if outcome.record.verdict == Verdict::Nondeterministic
-            && Engine::installed().is_some()
-            && let Some(difference) = first_differing_line(|| drop(source.run(&spec)))
-        {
-            outcome.record.message = Some(format!(
-                "the run is not deterministic: {difference}; a replica must depend only on the lines \
-                 that it has read since `init`, and write nothing after `done`"
-            ));
-        }
-        if let Some(server) = server::installed() {
-            review_server_run(server, &mut outcome.record, &mut || drop(source.run(&spec)))?;
+        if let Some(runner) = default_runner() {
+            review_run(&*runner, &mut outcome.record, &mut || {
+                drop(source.run(&spec))
+            })?;
         }
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let mut line = ResultLine::new(outcome.record);
@@ -230,9 +222,9 @@ pub fn execute_in_detail(
             report.shrunk = Some(shrunk);
         }
     }
-    if let Some(server) = server::installed() {
+    if let Some(runner) = default_runner() {
         // The trials of shrinking must not count for the next job.
-        drop((server.take_error(), server.take_unrecognised_replies()));
+        drop((runner.take_error(), runner.take_unrecognised_replies()));
     }
     report.origin = origin;
     report.cpu_ns = match (started, cpu_time_of_runs()) {
@@ -245,24 +237,24 @@ pub fn execute_in_detail(
     Ok(DetailedReport { report, trace })
 }
 
-/// Adds to `record` what the runner of `server` knows about the run, which `rerun` repeats.
+/// Adds to `record` what `runner` knows about the run, which `rerun` repeats.
 ///
 /// # Errors
 /// Fails if the runner has given up the run.
-fn review_server_run(
-    server: &dyn NativeServer,
+fn review_run(
+    runner: &dyn Runner,
     record: &mut RunRecord,
     rerun: &mut dyn FnMut(),
 ) -> Result<(), String> {
-    if let Some(error) = server.take_error() {
+    if let Some(error) = runner.take_error() {
         return Err(format!("{} seed {}: {error}", record.scenario, record.seed));
     }
-    let replies = server.take_unrecognised_replies().into_iter();
+    let replies = runner.take_unrecognised_replies().into_iter();
     record
         .milestones
         .extend(replies.map(|reply| (format!("{UNRECOGNISED_REPLY}{reply}"), 1)));
     if record.verdict == Verdict::Nondeterministic
-        && let Some(difference) = server.first_differing_call(rerun)
+        && let Some(difference) = runner.first_difference(rerun)
     {
         record.message = Some(format!("the run is not deterministic: {difference}"));
     }

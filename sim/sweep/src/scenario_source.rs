@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::ids::FaultNumber;
+use synod_adapter::internal::default_runner;
 use synod_adapter::process::Subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::known_names::names;
 use synod_core::run::{
     RunDetails, RunOutcome, RunSpec, checks, run_in_detail, run_with_effect_counts,
 };
-use synod_external::Engine;
 use synod_reports::aliases::SCENARIOS;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::embedded;
@@ -166,10 +166,8 @@ pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str,
 /// Returns the reason why `scenario` does not apply to its system under test, if there is one.
 fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
     let subject = subject_of(settings, scenario)?;
-    let server = synod_adapter::server::installed().map(|_| ("--server", default_subject()));
-    if let Some((option, started)) = Engine::installed()
-        .map(|it| ("--exec", it.name()))
-        .or(server)
+    let started = default_subject();
+    if let Some(option) = default_runner().map(|runner| runner.option())
         && settings.subject.is_none()
         && subject.name() != started
     {

@@ -28,7 +28,7 @@ pub struct ShrinkResult {
 #[must_use]
 pub fn event_budget(asked: Option<u64>, usual: u64, subject: &str) -> u64 {
     let limit = match catalog::find(subject) {
-        Some(subject) if subject.native_server().is_some() => 300_000,
+        Some(subject) if subject.declared_platform().is_boot_costly => 300_000,
         Some(subject) if subject.is_slow() => 1_000_000,
         _ => u64::MAX,
     };

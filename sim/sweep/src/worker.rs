@@ -16,9 +16,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
+use synod_adapter::internal::{default_platform, default_runner};
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::watchdog;
-use synod_external::Engine;
 use synod_scenario::plan::run_length;
 
 use crate::job::{DetailedReport, execute_in_detail};
@@ -121,11 +121,10 @@ pub fn work_from(
             }
         }
         // The coordinator has finished or died.
-        Engine::installed().inspect(|engine| engine.stop_idle_children());
+        default_runner().inspect(|runner| runner.stop_idle_processes());
         std::process::exit(0);
     });
-    // In the step of a server, this process only emulates its kernel. `--step-timeout` limits the server.
-    if synod_adapter::server::installed().is_none() {
+    if !default_platform().limits_own_steps {
         std::thread::spawn(watch_for_hung_step);
     }
     let Ok(first) = lines.recv() else { return 0 };

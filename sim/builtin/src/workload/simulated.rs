@@ -147,6 +147,7 @@ impl<W: Workload> Subject for Simulated<W> {
         bugs() -> Vec<BugInfo>;
         settings() -> &'static [SubjectOption];
         dialect() -> &'static dyn ClientCodec;
+        runner() -> Option<Box<dyn synod_adapter::internal::Runner + '_>>;
         native_server() -> Option<&dyn synod_adapter::server::NativeServer>;
         command() -> Option<&'static str>;
         links() -> Links;

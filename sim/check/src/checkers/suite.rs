@@ -407,8 +407,7 @@ fn missing_event(subject: &dyn Subject, kinds: &[LogEventKind]) -> Option<&'stat
     let missing = kinds.iter().find(|it| !subject.log_events().contains(it))?;
     match (missing, subject.tells_facts()) {
         _ if !subject.has_leader() && subject.command().is_none() => None,
-        // An unmodified server has no way to report events.
-        _ if subject.native_server().is_some() => None,
+        _ if subject.declared_platform().is_unmodifiable => None,
         // Instrumentation events enable stronger checks.
         (_, FactLevel::All) | (LogEventKind::Apply, FactLevel::Applied) => None,
         (LogEventKind::Term, _) => Some("the `term` event"),

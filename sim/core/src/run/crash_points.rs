@@ -425,7 +425,7 @@ impl CrashSearch<'_> {
 #[cfg(test)]
 mod tests;
 
-/// Returns whether `crash` is within the fault model. Only an unmodified server can exclude one.
+/// Returns whether `crash` is within the fault model.
 fn is_tolerated(run: &Run<RunChecker>, crash: CrashKind) -> bool {
     let fault = match crash {
         CrashKind::Kill => "kill",
@@ -433,5 +433,5 @@ fn is_tolerated(run: &Run<RunChecker>, crash: CrashKind) -> bool {
         CrashKind::Failure => "write-failure",
     };
     let subject = run.world.subject();
-    subject.native_server().is_none() || subject.tolerates(fault)
+    !subject.declared_platform().lists_tolerated_faults || subject.tolerates(fault)
 }

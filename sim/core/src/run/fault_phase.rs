@@ -142,8 +142,8 @@ impl<J: TestOracle> Run<J> {
         self.world.refresh_injected_faults();
         let within = self.audit_timeout();
         let mut quorums = self.world.quorums();
-        let recovered = if self.world.subject().native_server().is_some() {
-            // Real processes are slow to boot, so the audits take turns with the quorums.
+        let recovered = if self.world.subject().declared_platform().is_boot_costly {
+            // The audits take turns with the quorums.
             let turn = self.world.events().checked_rem(quorums.len() as u64);
             quorums = Vec::from_iter(turn.map(|turn| quorums.swap_remove(turn as usize)));
             None
@@ -286,10 +286,9 @@ impl<J: TestOracle> Run<J> {
                 Err(failure(Verdict::Inconclusive, reason))
             }
             (QuorumReadResult::TooFew(symptoms), RequiredAvailability::Answers) => {
-                // Other engines keep the message from which their fingerprints derive.
                 let exit = fork
                     .unexplained_halt()
-                    .filter(|_| fork.subject().native_server().is_some());
+                    .filter(|_| fork.subject().declared_platform().explains_halts);
                 let symptoms = if let Some(exit) = exit {
                     FailureReason::text(format!("at {}, {}", exit.node, exit.reason))
                 } else if symptoms.is_empty() {

@@ -144,7 +144,7 @@ impl<'o> DynCluster<'o> {
 
     /// Returns whether random faults must wait, because a server has not formed its cluster yet.
     pub fn is_warming_up(&self) -> bool {
-        self.config.server.is_some_and(|it| it.needs_warm_up)
+        self.config.platform.needs_warm_up
             && self.clients.acknowledged == 0
             && !self.nemesis.is_healed()
     }

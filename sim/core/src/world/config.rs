@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::Platform;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
-use synod_adapter::server::Features;
 use synod_adapter::time::Span;
 use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
@@ -28,8 +28,7 @@ pub(super) struct RunConfig {
     /// The large values of the workload, unless its machine is inside a child process.
     pub payloads: Option<Payloads>,
     newest_version: u32,
-    /// Set for an unmodified server.
-    pub server: Option<Features>,
+    pub platform: Platform,
     pub setup: Arc<Setup>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
@@ -58,7 +57,7 @@ impl RunConfig {
             payloads: (subject.workload().is_some() && subject.command().is_none())
                 .then(Payloads::default),
             newest_version: *subject.versions().end(),
-            server: subject.native_server().map(|it| it.features()),
+            platform: subject.declared_platform(),
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }
@@ -84,7 +83,7 @@ impl RunConfig {
             workload: self.workload,
             payloads: self.payloads.clone(),
             newest_version: self.newest_version,
-            server: self.server,
+            platform: self.platform,
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             boot_announcement: None,
@@ -115,15 +114,15 @@ impl RunConfig {
     /// Returns the deployment of a replica whose software has `version`.
     pub fn deployment(&self, version: u32) -> Deployment {
         let mut deployment = Deployment::new(self.plan.cluster.founders(), version);
-        if self.server.is_some() {
+        if self.platform.has_admin_tasks() {
             deployment.first_version = self.initial_version(deployment.founders[0]);
         }
         deployment
     }
 
-    /// Returns whether `node` is a spare of an unmodified server, which is off until it is added.
+    /// Returns whether `node` is a spare that is off until it is added.
     pub fn starts_off(&self, node: Node) -> bool {
-        self.server.is_some() && !self.is_founder(node)
+        self.platform.has_admin_tasks() && !self.is_founder(node)
     }
 
     pub fn is_founder(&self, node: Node) -> bool {

@@ -240,7 +240,7 @@ impl FaultInjector<'_, '_> {
                 cluster.lifecycle().erase_keeping_identity(node);
                 cluster.disk_io().install_files(node, files);
                 cluster.membership.view_mut(node).has_known_copy = fault.copies.contains_key(&node);
-                if cluster.config.server.is_some() && fault.copies.contains_key(&node) {
+                if cluster.config.platform.refuses_old_copies && fault.copies.contains_key(&node) {
                     cluster.audits.old_copy_due =
                         old_copies::quorum_that_needs(cluster, node).map(|it| (node, it));
                 }

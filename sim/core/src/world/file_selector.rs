@@ -1,6 +1,6 @@
 //! Matches file names against the `file` and `files` keys of a scenario.
 
-use synod_adapter::server;
+use synod_adapter::internal::default_runner;
 use synod_adapter::subdirectories::SEPARATOR;
 use synod_port::files::FileName;
 use synod_scenario::internal::is_file_pattern;
@@ -15,8 +15,8 @@ pub(super) fn selects(selector: &str, file: FileName) -> bool {
     };
     let stored = file.as_str();
     matches(stored)
-        || match server::installed() {
-            Some(server) => server.real_name(file).is_some_and(|it| matches(&it)),
+        || match default_runner().and_then(|runner| runner.real_name(file)) {
+            Some(name) => matches(&name),
             None => stored
                 .rsplit_once(SEPARATOR)
                 .is_some_and(|(name, _)| matches(name)),

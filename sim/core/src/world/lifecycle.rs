@@ -105,9 +105,12 @@ impl<'o> Lifecycle<'_, 'o> {
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
     pub fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        match (self.config.server, self.membership.log.disk(node)) {
-            // A server may exit until it has joined, as etcd does, and once it is being removed.
-            (Some(_), DiskIdentity::Pending) => {
+        match (
+            self.config.platform.has_admin_tasks(),
+            self.membership.log.disk(node),
+        ) {
+            // A server may exit until it has joined, as etcd does, after it has lost its disk, and once it is leaving.
+            (true, DiskIdentity::Pending) => {
                 let boot = ScheduledEvent::Boot {
                     node,
                     fault: HEAL_RESTART,
@@ -115,7 +118,7 @@ impl<'o> Lifecycle<'_, 'o> {
                 self.ctx
                     .schedule_after(self.config.min_election_timeout(), boot);
             }
-            (Some(_), DiskIdentity::Void) => {}
+            (true, DiskIdentity::Void | DiskIdentity::Leaving) => {}
             _ => self.check_halt(node, reason, damaged),
         }
         let restarts = self.machines[node].comes_back

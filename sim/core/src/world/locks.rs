@@ -55,7 +55,7 @@ impl LockClients {
 }
 
 pub(super) fn start(cluster: &mut DynCluster<'_>, lock: FaultNumber, ttl: Span) {
-    if cluster.config.server.is_some_and(|it| it.has_locks) {
+    if cluster.config.platform.has_locks {
         cluster.locks.contests.entry(lock).or_insert(Contest {
             ttl,
             sent: 0,

@@ -10,29 +10,55 @@ pub(super) mod goal;
 pub mod log;
 mod membership;
 pub(super) mod monitor;
+mod reported;
 pub(super) mod result_checker;
 mod settling;
 pub(super) mod transfer;
 mod versions;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::time::Span;
+use synod_adapter::internal::OperatorFeedback;
+use synod_adapter::server::TaskOutcome;
 use synod_scenario::kinds::Operation;
 
 use self::admin::AdminOperator;
-use self::commands::CommandSender;
 use self::membership::MemberChanges;
+use self::reported::ReportedOperator;
 use self::versions::Upgrades;
 use super::cluster::DynCluster;
 use super::config::RunConfig;
+
+/// A way to pursue the operator's goals.
+pub(super) trait Procedure: std::fmt::Debug {
+    fn copy(&self) -> Box<dyn Procedure>;
+
+    /// Handles the start of the plan.
+    fn on_start(&self, _cluster: &mut DynCluster<'_>) {}
+
+    /// Takes the next step towards the goals in `members` and `upgrades`.
+    fn on_poll(
+        &mut self,
+        cluster: &mut DynCluster<'_>,
+        members: &mut MemberChanges,
+        upgrades: &mut Upgrades,
+    );
+
+    /// Handles the end of a task that the procedure has started.
+    fn on_outcome(&mut self, _cluster: &mut DynCluster<'_>, _outcome: TaskOutcome) {}
+}
+
+impl Clone for Box<dyn Procedure> {
+    fn clone(&self) -> Self {
+        self.copy()
+    }
+}
 
 /// The goals of the operator. What it knows of the cluster is in [`monitor`].
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
     pub members: MemberChanges,
     pub upgrades: Upgrades,
-    /// Pursues those goals for an unmodified server.
-    pub admin: Option<AdminOperator>,
+    pub procedure: Box<dyn Procedure>,
 }
 
 impl Operator {
@@ -40,7 +66,10 @@ impl Operator {
         Self {
             members: MemberChanges::default(),
             upgrades: Upgrades::new(config),
-            admin: config.server.map(AdminOperator::new),
+            procedure: match config.platform.operator {
+                OperatorFeedback::Reported => Box::new(ReportedOperator),
+                OperatorFeedback::ExitStatus { replaces } => Box::new(AdminOperator::new(replaces)),
+            },
         }
     }
 
@@ -87,27 +116,13 @@ impl Operator {
         }
     }
 
-    /// Takes the next step towards each goal. While one is not reached, polls again after one to
-    /// three heartbeat intervals.
+    /// Takes the next step towards each goal.
     pub fn on_poll(&mut self, cluster: &mut DynCluster<'_>) {
         let (next_poll, now) = (&mut cluster.membership.next_poll, cluster.ctx.now);
         if next_poll.take_if(|due| *due == now).is_none() || cluster.nemesis.is_healed() {
             return;
         }
-        if let Some(admin) = &mut self.admin {
-            return admin.on_poll(cluster, &mut self.members, &mut self.upgrades);
-        }
-        if let Some(goal) = &self.members.goal
-            && cluster.membership.results.checked() > 0
-        {
-            CommandSender::new(cluster, goal.fault).confirm_outdated_members();
-        }
-        let for_version = self.upgrades.pursue_version(cluster);
-        let for_members = self.members.pursue_goal(cluster, &mut self.upgrades);
-        if let Some(fault) = for_version.or(for_members) {
-            let heartbeat = cluster.config.plan.cluster.knobs.heartbeat;
-            let extra = CommandSender::new(cluster, fault).draw(2 * heartbeat.0 + 1);
-            cluster.schedule_poll(heartbeat + Span(extra));
-        }
+        self.procedure
+            .on_poll(cluster, &mut self.members, &mut self.upgrades);
     }
 }

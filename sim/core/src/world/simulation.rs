@@ -98,7 +98,7 @@ impl<'o> DynSimulation<'o> {
             let boot = ScheduledEvent::Boot { node, fault };
             cluster.ctx.queue.push(Instant(0), boot);
         }
-        if cluster.config.subject.declared_platform().has_startup {
+        if cluster.config.platform.has_startup {
             cluster.nemesis.phase = RunPhase::Startup;
         } else {
             self.start_plan();
@@ -139,9 +139,7 @@ impl<'o> DynSimulation<'o> {
             .ctx
             .queue
             .push(cluster.ctx.now, ScheduledEvent::Script);
-        if cluster.config.server.is_some() && cluster.membership.is_active {
-            cluster.schedule_poll(Span(0));
-        }
+        self.operator.procedure.on_start(cluster);
         cluster.clients.unlisted = cluster.membership.unlisted();
         if let Some(notice) = cluster.config.read_features() {
             cluster.ctx.notify(&notice);
@@ -277,10 +275,9 @@ impl<'o> DynSimulation<'o> {
     fn route_finished_tasks(&mut self) {
         let cluster = &mut self.cluster;
         for (task, outcome) in std::mem::take(&mut cluster.machines.finished_tasks) {
-            match (task, &mut self.operator.admin) {
-                (Task::Lock(request), _) => locks::on_outcome(cluster, &request, outcome),
-                (Task::Admin(..), Some(admin)) => admin.on_outcome(cluster, outcome),
-                (Task::Admin(..), None) => {}
+            match task {
+                Task::Lock(request) => locks::on_outcome(cluster, &request, outcome),
+                Task::Admin(..) => self.operator.procedure.on_outcome(cluster, outcome),
             }
         }
     }

@@ -15,6 +15,7 @@ kinds! {
     /// burst = { operations = 40, concurrency = 4, hot = true }
     /// ```
     "burst": ValueKind::Table(&BURST), action(&["load", "spike", "flood"]) => {
+        class: None,
         traits: &[Instantaneous],
         describe: |fault, _, _| format!(" of {} operations", fault.get::<u32>("operations")),
         start: |fault, host| host.apply(Operation::Burst(Burst {

@@ -14,6 +14,7 @@ kinds! {
     /// clock-jump = { replicas = "leader", by = "-2s" }
     /// ```
     "clock-jump": ValueKind::Table(&CLOCK_JUMP), action(&["clock", "jump"]) => {
+        class: Some(FaultClass::Clock),
         traits: &[Instantaneous],
         lint: |fault, lint| lint.nonzero(fault, "by", "-2s..2s"),
         clock_demand: |fault| Some(ClockDemand::Offset(magnitude(fault.range("by")))),
@@ -32,6 +33,7 @@ kinds! {
     /// clock-drift = { replicas = "r1", rate = "-10%" }
     /// ```
     "clock-drift": ValueKind::Table(&CLOCK_DRIFT), action(&["drift", "skew"]) => {
+        class: Some(FaultClass::Clock),
         clock_demand: |fault| Some(ClockDemand::Drift(magnitude(fault.range("rate")))),
         is_ruled_out: |_, assumed| assumed.clocks.drift == Some(0),
         describe: describe_drift,

@@ -15,6 +15,7 @@ kinds! {
     /// kill = "leader"
     /// ```
     "kill": ValueKind::ReplicasOr(&KILL), action(&["crash", "crsh", "stop", "sigkill"]) => {
+        class: Some(FaultClass::Kill),
         traits: &[Storage, Restarts],
         check: check,
         lint: lint,
@@ -32,6 +33,7 @@ kinds! {
     /// ```
     "power-loss": ValueKind::ReplicasOr(&POWER_LOSS),
         action(&["power", "power-off", "powerloss"]) => {
+        class: Some(FaultClass::PowerLoss),
         traits: &[Storage, Restarts],
         check: check,
         lint: lint,
@@ -53,6 +55,7 @@ kinds! {
     /// reboot = "leader"
     /// ```
     "reboot": ValueKind::ReplicasOr(&REBOOT), action(&["bounce", "reset"]) => {
+        class: Some(FaultClass::PowerLoss),
         traits: &[Instantaneous, Storage],
         start: |fault, host| host.apply(Operation::Reboot(fault.get("keep"))),
     }

@@ -21,6 +21,7 @@ kinds! {
     /// kill = "r2"
     /// ```
     "bit-rot": ValueKind::ReplicasOr(&SECTORS), action(&["bitrot", "rot", "corrupt-disk"]) => {
+        class: Some(FaultClass::Corruption),
         traits: &[Instantaneous, Storage, DestroysData],
         describe: describe_sectors,
         start: |fault, host| host.apply(Operation::Corrupt(sectors(fault))),
@@ -35,6 +36,7 @@ kinds! {
     /// ```
     "sector-error": ValueKind::ReplicasOr(&SECTORS),
         action(&["latent-error", "bad-sector", "unreadable"]) => {
+        class: Some(FaultClass::Corruption),
         traits: &[Instantaneous, Storage, DestroysData],
         describe: describe_sectors,
         start: |fault, host| host.apply(Operation::MakeUnreadable(sectors(fault))),
@@ -52,6 +54,7 @@ kinds! {
     /// ```
     "misdirected-write": ValueKind::ReplicasOr(&BUDGETED_TARGET),
         action(&["misdirect", "misdirected", "stray-write"]) => {
+        class: Some(FaultClass::Corruption),
         traits: &[Instantaneous, Storage, DestroysData],
         check: |_, place, steps| {
             if steps.unlimited {
@@ -79,6 +82,7 @@ kinds! {
     /// ```
     "disk-loss": ValueKind::ReplicasOr(&BUDGETED_TARGET),
         action(&["lost-disk", "wipe", "new-disk", "disk-lost"]) => {
+        class: Some(FaultClass::DiskLoss),
         traits: &[Storage, DestroysData, Restarts],
         start: |_, host| host.apply(Operation::EraseDisk),
     }
@@ -94,6 +98,7 @@ kinds! {
     /// ```
     "diverge": ValueKind::ReplicasOr(&BUDGETED_TARGET),
         action(&["corrupt-state", "divergence"]) => {
+        class: None,
         traits: &[Instantaneous, DestroysData],
         is_supported: |subject| subject.detects_divergence(),
         start: |_, host| host.apply(Operation::Diverge),
@@ -112,6 +117,7 @@ kinds! {
     /// reformat = "r3"
     /// ```
     "reformat": ValueKind::ReplicasOr(&BUDGETED_TARGET), action(&["reinstall", "amnesia"]) => {
+        class: None,
         traits: &[Storage, DestroysData, Restarts, Operator],
         lacks: |_, subject| {
             (!subject.refuses_reformatted_disks()).then_some("the detection of reformatted disks")

@@ -16,6 +16,7 @@ kinds! {
     /// ```
     "sync-failure": ValueKind::ReplicasOr(&IO_FAILURE),
         action(&["fsync-failure", "sync-error"]) => {
+        class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
         lint: lint_rate,
         describe: describe_failure,
@@ -34,6 +35,7 @@ kinds! {
     /// write-failure = "leader"
     /// ```
     "write-failure": ValueKind::ReplicasOr(&IO_FAILURE), action(&["write-error"]) => {
+        class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
         lint: lint_rate,
         describe: describe_failure,
@@ -54,6 +56,7 @@ kinds! {
     /// kill = "r2"
     /// ```
     "read-failure": ValueKind::ReplicasOr(&IO_FAILURE), action(&["read-error"]) => {
+        class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
         lint: lint_rate,
         describe: describe_failure,
@@ -74,6 +77,7 @@ kinds! {
     /// ```
     "disk-full": ValueKind::ReplicasOr(&FAULT_TARGET),
         action(&["full-disk", "no-space", "enospc"]) => {
+        class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
         start: |fault, host| impair(fault, host, DiskImpairment::Full),
     }
@@ -86,6 +90,7 @@ kinds! {
     /// slow-disk = { replicas = "minority", by = "50ms" }
     /// ```
     "slow-disk": ValueKind::ReplicasOr(&SLOW_DISK), action(&["disk-slow"]) => {
+        class: Some(FaultClass::Pause),
         traits: &[Storage, DiskIo],
         lint: lint_delay,
         describe: |fault, whom, clocks| describe_delay(fault, whom, clocks) + &files(fault),
@@ -101,6 +106,7 @@ kinds! {
     /// disk-stall = "leader"
     /// ```
     "disk-stall": ValueKind::ReplicasOr(&DISK_STALL), action(&["stall", "hang", "disk-hang"]) => {
+        class: Some(FaultClass::Pause),
         traits: &[Storage, DiskIo],
         describe: |fault, whom, _| whom.to_owned() + &files(fault),
         start: |fault, host| impair(fault, host, DiskImpairment::Stall),
@@ -124,6 +130,7 @@ kinds! {
     /// ```
     "late-writes": ValueKind::ReplicasOr(&LATE_WRITES),
         action(&["late-write", "delayed-writes"]) => {
+        class: Some(FaultClass::LateWrites),
         traits: &[Storage, DiskIo],
         lint: lint_delay,
         describe: |fault, whom, _| format!("{whom} by up to {}", fault.get::<Span>("by")),

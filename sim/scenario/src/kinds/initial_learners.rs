@@ -7,6 +7,7 @@ use crate::select::ReplicaSelection;
 kinds! {
     /// Adds learners before the workload, the nemesis and the script start.
     "initial-learners": ValueKind::Table(&TABLE) => {
+        class: None,
         written_in: "cluster",
         traits: &[Instantaneous, Operator, Membership],
         conflict: conflict,

@@ -5,6 +5,7 @@ use super::*;
 kinds! {
     /// Raises the cluster version before the workload, the nemesis and the script start.
     "initial-version": ValueKind::Table(&TABLE) => {
+        class: None,
         written_in: "cluster",
         traits: &[Instantaneous, Operator, RaisesVersion],
         is_supported: |subject| subject.versions().count() > 1,

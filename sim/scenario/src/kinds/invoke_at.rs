@@ -9,6 +9,7 @@ use crate::select::ReplicaSelection;
 kinds! {
     /// Sends the operation of the next `invoke` step to one replica.
     "invoke-at": ValueKind::Table(&TABLE) => {
+        class: None,
         written_in: "invoke",
         traits: &[Instantaneous],
         check: check,

@@ -13,6 +13,7 @@ kinds! {
     /// clog = { from = "leader" }
     /// ```
     "clog": ValueKind::Table(&CLOG), action(&["block"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         start: |fault, host| impair(fault, host, LinkFault::Clog),
     }
@@ -25,6 +26,7 @@ kinds! {
     /// slow-link = { to = "r3", by = "100ms" }
     /// ```
     "slow-link": ValueKind::Table(&SLOW_LINK), action(&["slow-network"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_delay,
         describe: describe_delay,

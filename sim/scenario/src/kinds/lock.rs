@@ -14,6 +14,7 @@ kinds! {
     /// lock = { ttl = "500ms" }
     /// ```
     "lock": ValueKind::Table(&TABLE), action(&["mutex"]) => {
+        class: None,
         traits: &[Instantaneous],
         lint: |fault, lint| lint.nonzero(fault, "ttl", "500ms"),
         is_supported: has_locks,
@@ -35,7 +36,5 @@ static TABLE: Table = Table::new(
 );
 
 fn has_locks(subject: &dyn Subject) -> bool {
-    subject
-        .native_server()
-        .is_some_and(|it| it.features().has_locks)
+    subject.declared_platform().has_locks
 }

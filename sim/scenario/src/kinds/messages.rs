@@ -19,6 +19,7 @@ kinds! {
     /// lose = { from = "follower", to = "leader", kind = "accepted", nth = 2 }
     /// ```
     "lose": ValueKind::Table(&LOSE_OR_CORRUPT), action(&["drop", "loss"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_rate,
         describe: describe_with_rate,
@@ -34,6 +35,7 @@ kinds! {
     /// duplicate = { kind = "accept", rate = "50%", later = "200ms" }
     /// ```
     "duplicate": ValueKind::Table(&DUPLICATE), action(&["dup", "repeat"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_rate,
         // Links that are stronger than datagrams discard duplicates.
@@ -53,6 +55,7 @@ kinds! {
     /// corrupt = { to = "r2", rate = "10%" }
     /// ```
     "corrupt": ValueKind::Table(&LOSE_OR_CORRUPT), action(&["damage", "flip"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_rate,
         describe: describe_with_rate,
@@ -69,6 +72,7 @@ kinds! {
     /// delay = { kind = ["promise", "accepted"], by = "300ms" }
     /// ```
     "delay": ValueKind::Table(&DELAY), action(&["late", "reorder"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_delay,
         describe: |fault, links, _| selection(fault, links) + &fault.phrase::<Time>("by", "by"),
@@ -85,6 +89,7 @@ kinds! {
     /// jitter = { by = "300ms", rate = "20%" }
     /// ```
     "jitter": ValueKind::Table(&JITTER), action(&["shuffle"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         lint: |fault, lint| {
             lint_delay(fault, lint);
@@ -111,6 +116,7 @@ kinds! {
     /// hold-back = { from = "leader", until = "leader-changed" }
     /// ```
     "hold-back": ValueKind::Table(&HOLD_BACK), action(&["holdback", "keep-back", "withhold"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         describe: |fault, links, _| selection(fault, links) + " until " + fault.get("until"),
         start: |fault, host| filter(fault, host, MessageFault::HoldBack(fault.get("until"))),

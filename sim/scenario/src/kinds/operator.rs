@@ -19,6 +19,7 @@ kinds! {
     /// ```
     "campaign": ValueKind::ReplicasOr(&FAULT_TARGET),
         action(&["elect", "election", "timeout-now"]) => {
+        class: None,
         traits: &[Instantaneous],
         is_supported: |subject| subject.campaigns_when_asked(),
         start: |_, host| host.apply(Operation::Campaign),
@@ -35,6 +36,7 @@ kinds! {
     /// snapshot = "all"
     /// ```
     "snapshot": ValueKind::ReplicasOr(&FAULT_TARGET), action(&["checkpoint", "compact"]) => {
+        class: None,
         traits: &[Instantaneous],
         is_supported: |subject| subject.snapshots_when_asked(),
         start: |_, host| host.apply(Operation::Snapshot),
@@ -61,6 +63,7 @@ kinds! {
     /// ```
     "reconfigure": ValueKind::Table(&RECONFIGURE),
         action(&["membership", "add-member", "remove-member"]) => {
+        class: None,
         traits: &[Instantaneous, Operator, Membership],
         check: check_change,
         lacks: lacks_for_change,
@@ -81,6 +84,7 @@ kinds! {
     /// replace = "r2"
     /// ```
     "replace": ValueKind::ReplicasOr(&FAULT_TARGET), action(&["rejoin", "replace-member"]) => {
+        class: None,
         traits: &[Instantaneous, Operator, Membership],
         lacks: lacks_for_change,
         start: |_, host| host.apply(Operation::Replace),
@@ -99,6 +103,7 @@ kinds! {
     /// upgrade = "r1"
     /// ```
     "upgrade": ValueKind::ReplicasOr(&FAULT_TARGET), action(&["update", "deploy"]) => {
+        class: None,
         traits: &[Instantaneous, Operator, Storage],
         lint: |_, lint| {
             if !lint.has_old_software {
@@ -122,6 +127,7 @@ kinds! {
     /// rollback = "leader"
     /// ```
     "rollback": ValueKind::ReplicasOr(&FAULT_TARGET), action(&["downgrade", "roll-back"]) => {
+        class: Some(FaultClass::Rollback),
         traits: &[Instantaneous, Operator, Storage],
         lacks: lacks_versions,
         start: |_, host| host.apply(Operation::RollBack),
@@ -138,6 +144,7 @@ kinds! {
     /// raise-version = 2
     /// ```
     "raise-version": COUNT, action(&["finalize", "cluster-version"]) => {
+        class: None,
         traits: &[Instantaneous, Operator],
         check: |fault, place, steps| {
             let version = fault.range("version");
@@ -163,6 +170,7 @@ kinds! {
     /// ```
     "transfer": ValueKind::ReplicasOr(&TRANSFER),
         action(&["transfer-leader", "hand-over", "step-down"]) => {
+        class: None,
         traits: &[Instantaneous],
         lint: |fault, lint| {
             if fault.selection("replicas") == Some(&ReplicaSelection::Leader) {
@@ -252,9 +260,9 @@ pub(super) fn lacks_for_change(
 
 fn lacks_versions(_: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     let (oldest, newest) = subject.versions().into_inner();
-    (oldest >= newest).then_some(match subject.native_server() {
-        Some(_) => "an old version (`upgrade` in the server file, with programs that exist)",
-        None => "several software versions",
+    (oldest >= newest).then_some(match subject.declared_platform().is_unmodifiable {
+        true => "an old version (`upgrade` in the server file, with programs that exist)",
+        false => "several software versions",
     })
 }
 

@@ -23,6 +23,7 @@ kinds! {
     /// partition = { shape = "leader-in-minority", clients = "half" }
     /// ```
     "partition": ValueKind::WordsOr(SHAPES, &PARTITION), action(&["cut", "split", "isolate"]) => {
+        class: Some(FaultClass::Network),
         traits: &[Network],
         check: |fault, place, steps| steps.check_partition(fault.partition(), place),
         lint: |fault, lint| {

@@ -14,6 +14,7 @@ kinds! {
     /// preload = {}
     /// ```
     "preload": ValueKind::Table(&TABLE), action(&["populate"]) => {
+        class: None,
         traits: &[Instantaneous],
         start: |_, host| host.apply(Operation::Preload),
     }

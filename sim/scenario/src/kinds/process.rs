@@ -13,6 +13,7 @@ kinds! {
     /// pause = "leader"
     /// ```
     "pause": ValueKind::ReplicasOr(&PAUSE), action(&["freeze", "suspend", "sigstop"]) => {
+        class: Some(FaultClass::Pause),
         clock_demand: |fault| fault.may_be("suspended", &true).then_some(ClockDemand::Stop),
         describe: |fault, whom, clocks| match (fault.get("suspended"), clocks.drift) {
             (false, _) => whom.to_owned(),
@@ -30,6 +31,7 @@ kinds! {
     /// slow-cpu = { replicas = "r1", by = "10ms" }
     /// ```
     "slow-cpu": ValueKind::ReplicasOr(&SLOW_CPU), action(&["cpu-slow", "slow-process", "busy"]) => {
+        class: Some(FaultClass::Pause),
         lint: lint_delay,
         describe: describe_delay,
         start: |fault, host| host.apply(Operation::SlowCpu(fault.get("by"))),

@@ -16,6 +16,7 @@ kinds! {
     /// quiesce = {}
     /// ```
     "quiesce": ValueKind::Table(&TABLE), action(&["stop-workload"]) => {
+        class: None,
         traits: &[Instantaneous],
         start: |_, host| host.apply(Operation::Quiesce),
     }

@@ -14,6 +14,7 @@ kinds! {
     /// small-disk = { replicas = "r3", by = "63MiB" }
     /// ```
     "small-disk": ValueKind::Table(&TABLE), action(&["shrink-disk", "disk-quota"]) => {
+        class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
         start: start,
     }
@@ -29,6 +30,7 @@ kinds! {
     /// tight-disk = { replicas = "all", room = "50%" }
     /// ```
     "tight-disk": ValueKind::Table(&TIGHT), action(&["nearly-full"]) => {
+        class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
         start: |fault, host| host.apply(Operation::LimitDiskRoom(fault.get("room"))),
     }

@@ -25,6 +25,7 @@ kinds! {
     /// stale-disk = "r3"
     /// ```
     "stale-disk": ValueKind::ReplicasOr(&TABLE), action(&["old-disk", "restore", "backup"]) => {
+        class: Some(FaultClass::StaleDisk),
         traits: &[Storage, DestroysData, Restarts, OptIn, ActsAtEnd],
         lint: lint_rate,
         check: check,
@@ -72,10 +73,8 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
 
 fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     let announcement = subject.reader().and_then(|it| it.boot_announcement());
-    let server = subject
-        .native_server()
-        .filter(|it| it.features().refuses_old_copies);
-    (fault.may_be("detectable", &true) && announcement.is_none() && server.is_none())
+    let refuses = subject.declared_platform().refuses_old_copies;
+    (fault.may_be("detectable", &true) && announcement.is_none() && !refuses)
         .then_some("the detection of old copies of a disk")
 }
 

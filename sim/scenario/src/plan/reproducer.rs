@@ -110,8 +110,8 @@ fn write(
     if repro.digest.is_some() {
         writeln!(out, "plan = {}", quoted(&fingerprint(plan, repro)))?;
         let subject = repro.subject.as_deref().and_then(catalog::find);
-        if let Some(server) = subject.and_then(|subject| subject.native_server()) {
-            for (key, value) in server.provenance() {
+        if let Some(runner) = subject.and_then(|subject| subject.runner()) {
+            for (key, value) in runner.provenance() {
                 writeln!(out, "{key} = {}", quoted(value))?;
             }
         } else if let Some(command) = subject.and_then(|subject| subject.command()) {

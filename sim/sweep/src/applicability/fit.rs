@@ -27,7 +27,7 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
     add_thresholds(scenario, subject.capabilities().count_thresholds);
     // Another size could lack the named voters, or the spares.
     if let Some(sizes) = scenario.cluster.replicas.as_mut().map(|it| it.get_mut())
-        && (scenario.cluster.voters.is_none() || subject.native_server().is_none())
+        && (scenario.cluster.voters.is_none() || !subject.declared_platform().uses_server_suite)
     {
         let (fewest, most) = subject.replicas().into_inner();
         *sizes = sizes.within(fewest.into(), most.into());
@@ -61,7 +61,7 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
     let mix = scenario.workload.as_mut().and_then(|it| it.mix.as_mut());
     if let Some(mix) = mix
         .map(|it| it.get_mut())
-        .filter(|it| it.put > 0 && subject.native_server().is_some())
+        .filter(|it| it.put > 0 && subject.declared_platform().uses_server_suite)
     {
         // Otherwise a seed could draw only writes that the server lacks.
         let value = || b"x"[..].into();

@@ -292,7 +292,7 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, SourceError> 
     let library = Library::standard(&names())?;
     let asked = settings.subject.as_deref();
     let load = match catalog::find(asked.unwrap_or(default_subject())) {
-        Some(subject) if subject.native_server().is_some() => DefaultSuite::for_servers,
+        Some(subject) if subject.declared_platform().uses_server_suite => DefaultSuite::for_servers,
         Some(subject) if subject.is_slow() => DefaultSuite::short,
         _ => DefaultSuite::of,
     };

@@ -49,7 +49,8 @@ impl Excuses<'_> {
     fn why_unable_to_vote(&self, voter: Member, epoch: u64) -> Option<LostData> {
         let node = voter.node;
         if !self.budget.membership.log.holds(voter) {
-            let is_changing = self.budget.config.server.is_some() && !self.budget.is_victim(node);
+            let is_changing =
+                self.budget.config.platform.has_admin_tasks() && !self.budget.is_victim(node);
             let what = if is_changing {
                 "its vote in an unfinished membership change"
             } else {

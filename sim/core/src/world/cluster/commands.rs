@@ -39,7 +39,7 @@ impl DynCluster<'_> {
     pub fn step_command(&mut self, node: Node, command: Command) {
         let (input, effect, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
-            Command::Snapshot(fault) if self.config.server.is_some() => {
+            Command::Snapshot(fault) if self.config.platform.has_admin_tasks() => {
                 self.machines[node]
                     .admin_programs
                     .push((AdminCommand::Snapshot, fault));
@@ -116,7 +116,7 @@ impl DynCluster<'_> {
             self.step_operator_command(node, index);
             return;
         };
-        if self.config.server.is_some() {
+        if self.config.platform.has_admin_tasks() {
             self.machines[node]
                 .admin_programs
                 .push((AdminCommand::Transfer(to), fault));

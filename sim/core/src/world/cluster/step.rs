@@ -41,7 +41,7 @@ impl DynCluster<'_> {
         }
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
-        if self.config.server.is_some() {
+        if self.config.platform.has_admin_tasks() || self.config.platform.has_locks {
             self.collect_tasks(node);
         }
         if self.storage_checks.injected.has_divergence() {
@@ -117,7 +117,7 @@ impl DynCluster<'_> {
         let now = machine.read_clocks(&mut self.ctx, self.config.subject, node);
         let command = match input {
             Input::Campaign => Some(Effect::Campaign),
-            Input::Snapshot if self.config.server.is_none() => Some(Effect::Snapshot),
+            Input::Snapshot if !self.config.platform.has_admin_tasks() => Some(Effect::Snapshot),
             Input::Disk {
                 result: Err(error), ..
             } => {
@@ -234,7 +234,7 @@ impl DynCluster<'_> {
         let ops = &mut self.machines.memory_buffer;
         // A kernel reports which bytes have changed, but not in which order, so no prefix is a possible state.
         if let Some(crash) = crash
-            && !self.config.subject.declared_platform().has_page_cache
+            && !self.config.platform.has_page_cache
         {
             ops.truncate(crash.memory_ops_before(&mut self.ctx, node, ops.len()));
         }

@@ -109,7 +109,7 @@ impl Machines {
             disk.set_block_bytes(config.setup.knobs.block);
             disk.set_preallocation(plan.disk.reserve);
             disk.set_guarantees(assumptions.disks);
-            disk.set_page_cache(config.subject.declared_platform().has_page_cache);
+            disk.set_page_cache(config.platform.has_page_cache);
             let clock = plan.clocks.get(usize::from(node.0)).copied();
             let clock = Clock::new(clock.unwrap_or_default(), assumptions.clocks);
             let mut machine = Machine::with_disk(disk, clock, deployment.version);

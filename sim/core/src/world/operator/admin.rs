@@ -1,13 +1,14 @@
-//! The operator of an unmodified server, who knows only the exit status of its admin commands.
+//! The operator who knows only the exit status of its admin commands.
 //!
 //! The operator changes one member at a time, and repeats its command until that succeeds. No quorum
 //! counts a member from the start of its removal, or before the cluster has [settled](Settling) with it.
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::{Configuration, Member, MemberStatus, MembershipChange, Standing};
-use synod_adapter::server::{AdminCommand, Features, Joining, Task, TaskOutcome};
+use synod_adapter::server::{AdminCommand, Joining, Task, TaskOutcome};
 use synod_adapter::time::{Instant, Span};
 
+use super::Procedure;
 use super::commands::CommandSender;
 use super::goal::{Goal, nodes_of};
 use super::log::DiskIdentity;
@@ -37,25 +38,26 @@ struct Change {
 
 #[derive(Clone, Debug)]
 pub(in crate::world) struct AdminOperator {
-    features: Features,
+    /// Whether one command replaces a member.
+    replaces: bool,
     change: Option<Change>,
     settling: Settling,
     /// The number of disks that were formatted for new members.
     formatted: u32,
 }
 
-impl AdminOperator {
-    pub fn new(features: Features) -> Self {
-        Self {
-            features,
-            change: None,
-            settling: Settling::default(),
-            formatted: 0,
+impl Procedure for AdminOperator {
+    fn copy(&self) -> Box<dyn Procedure> {
+        Box::new(self.clone())
+    }
+
+    fn on_start(&self, cluster: &mut DynCluster<'_>) {
+        if cluster.membership.is_active {
+            cluster.schedule_poll(Span(0));
         }
     }
 
-    /// Takes the next step towards the goals in `members` and `upgrades`.
-    pub fn on_poll(
+    fn on_poll(
         &mut self,
         cluster: &mut DynCluster<'_>,
         members: &mut MemberChanges,
@@ -99,8 +101,7 @@ impl AdminOperator {
         self.change = Some(change);
     }
 
-    /// Handles the end of the running command.
-    pub fn on_outcome(&mut self, cluster: &mut DynCluster<'_>, outcome: TaskOutcome) {
+    fn on_outcome(&mut self, cluster: &mut DynCluster<'_>, outcome: TaskOutcome) {
         let Some(mut change) = self.change.take() else {
             return;
         };
@@ -113,6 +114,17 @@ impl AdminOperator {
         change.running = None;
         change.next_attempt = cluster.ctx.now + draw_up_to(cluster, change.fault, PAUSE_ELECTIONS);
         self.change = Some(change);
+    }
+}
+
+impl AdminOperator {
+    pub fn new(replaces: bool) -> Self {
+        Self {
+            replaces,
+            change: None,
+            settling: Settling::default(),
+            formatted: 0,
+        }
     }
 
     /// Prepares the next change, if one is wanted and safe.
@@ -159,7 +171,9 @@ impl AdminOperator {
             AdminCommand::Add(node) | AdminCommand::Replace(node) => {
                 self.format(cluster, members, upgrades, node, &change)
             }
-            AdminCommand::Remove(node) => cluster.membership.log.set_disk(node, DiskIdentity::Void),
+            AdminCommand::Remove(node) => {
+                cluster.membership.log.set_disk(node, DiskIdentity::Leaving)
+            }
             _ => {}
         }
         Some(change)
@@ -192,10 +206,7 @@ impl AdminOperator {
         }
         let is_unwanted = |it: &Node| members.awaits_replacement(*it) || !goal.contains(*it);
         let node = broken.or_else(|| nodes_of(voters).into_iter().find(is_unwanted))?;
-        if self.features.replaces
-            && goal.contains(node)
-            && has_intact_majority(&budget, voters, node)
-        {
+        if self.replaces && goal.contains(node) && has_intact_majority(&budget, voters, node) {
             return Some(AdminCommand::Replace(node));
         }
         let others = Vec::from_iter(voters.iter().copied().filter(|it| it.node != node));

@@ -14,6 +14,8 @@ pub(crate) enum DiskIdentity {
     Of(Member),
     /// The disk was erased, or formatted again under its old identity.
     Void,
+    /// The removal of the disk's member has begun, so no quorum counts it.
+    Leaving,
 }
 
 /// The changes that the operator has requested, and the configurations that replicas have reported.
@@ -38,9 +40,9 @@ impl MembershipLog {
     pub(in crate::world) fn new(config: &RunConfig) -> Self {
         let founders = config.plan.cluster.founders();
         let voters = founders.iter().copied().map(Member::founder).collect();
-        let version = match config.server {
-            Some(_) => config.initial_version(founders[0]),
-            None => *config.subject.versions().start(),
+        let version = match config.platform.has_admin_tasks() {
+            true => config.initial_version(founders[0]),
+            false => *config.subject.versions().start(),
         };
         let disk = |node| {
             if founders.contains(&node) {

@@ -201,7 +201,9 @@ fn needs_new_disk(budget: &Budget<'_>, node: Node) -> bool {
     let has_given_up = budget.machines[node].state == State::Halted { damaged: true };
     match log.disk(node) {
         // An operator who has restored a copy believes in it until the engine refuses it.
-        DiskIdentity::Void => has_given_up || !budget.membership.view(node).has_known_copy,
+        DiskIdentity::Void | DiskIdentity::Leaving => {
+            has_given_up || !budget.membership.view(node).has_known_copy
+        }
         DiskIdentity::Of(member) if log.is_removed(member) => true,
         DiskIdentity::Of(member) => has_given_up && !log.latest().contains(member),
         DiskIdentity::Pending => has_given_up,
@@ -217,7 +219,10 @@ fn change_towards(budget: &Budget<'_>, goal: &Goal) -> Option<MembershipChange> 
         // An open request may block the wipe of a spare. Only a new epoch ends that request, so
         // the spare joins with its present disk, and is replaced afterwards.
         DiskIdentity::Of(member) if !needs_new_disk(budget, *node) => Some(member),
-        DiskIdentity::Of(_) | DiskIdentity::Pending | DiskIdentity::Void => None,
+        DiskIdentity::Of(_)
+        | DiskIdentity::Pending
+        | DiskIdentity::Void
+        | DiskIdentity::Leaving => None,
     };
     let members = |nodes: &[Node]| nodes.iter().map(member).collect::<Option<Vec<_>>>();
     let mut change = MembershipChange::new(

@@ -96,7 +96,7 @@ impl MembershipMonitor {
         Self {
             is_active: config.plan.uses_operator()
                 || config.boot_announcement.is_some()
-                || config.server.is_some_and(|it| it.refuses_old_copies),
+                || config.platform.refuses_old_copies,
             log: MembershipLog::new(config),
             results: ResultChecker::default(),
             replicas: config.replicas().map(|_| ReplicaView::default()).collect(),
@@ -194,7 +194,7 @@ impl MembershipMonitor {
             OperatorCommand::TransferLeadership(to) => {
                 let until = ctx.now + config.min_election_timeout();
                 self.transfer = Some((*to, until));
-                if !is_retry && config.server.is_none() {
+                if !is_retry && !config.platform.has_admin_tasks() {
                     ctx.count_effect(Effect::Transfer, node);
                 }
             }

@@ -1,0 +1,58 @@
+//! The properties in which engines differ beyond their public [`Capabilities`](crate::Capabilities).
+
+/// What an engine declares about its machines and the way in which it is run.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Platform {
+    /// Whether files behave as on Linux, behind a page cache.
+    ///
+    /// A kill leaves a prefix of a write. An operation that fails with an I/O error changes nothing that is
+    /// visible, unless it is an fsync. A store to a mapping is a write that completes at once, and
+    /// `SyncDir` is `syncfs`. A journal orders truncations along with names.
+    pub has_page_cache: bool,
+    /// Whether the plan of a run starts only once no machine [is starting](super::OperatingSystem::is_starting).
+    pub has_startup: bool,
+    /// Whether random faults wait for the first successful operation.
+    pub needs_warm_up: bool,
+    /// Whether a boot or a copy takes milliseconds. Searches and audits then make fewer of them.
+    pub is_boot_costly: bool,
+    /// Whether every fault is outside the fault model, unless the engine [tolerates](crate::Subject::tolerates) it.
+    pub lists_tolerated_faults: bool,
+    /// Whether the default suite is `servers/`, whose scenarios name their voters and offer every operation.
+    pub uses_server_suite: bool,
+    /// Whether an option also takes the values that it does not list.
+    pub has_open_options: bool,
+    /// Whether the user cannot change the engine's code, for example to report more events.
+    pub is_unmodifiable: bool,
+    /// Whether the reason of a halt is the engine's own diagnosis, which then also explains a stalled audit.
+    pub explains_halts: bool,
+    /// Whether the engine's runner limits the CPU time of a step, in place of the watchdog.
+    pub limits_own_steps: bool,
+    /// Whether a replica takes [`Task::Lock`](crate::server::Task::Lock).
+    pub has_locks: bool,
+    /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
+    pub refuses_old_copies: bool,
+    /// How the operator learns the results of its commands.
+    pub operator: OperatorFeedback,
+}
+
+/// The source of the operator's knowledge.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum OperatorFeedback {
+    /// Replicas report their [membership](crate::Process::membership).
+    #[default]
+    Reported,
+    /// Commands are [tasks](crate::server::Task) that succeed or fail. A spare is off until it is added, and
+    /// may exit until it has joined.
+    ExitStatus {
+        /// Whether one command replaces a member.
+        replaces: bool,
+    },
+}
+
+impl Platform {
+    /// Returns whether the operator's commands are tasks.
+    #[must_use]
+    pub const fn has_admin_tasks(&self) -> bool {
+        matches!(self.operator, OperatorFeedback::ExitStatus { .. })
+    }
+}

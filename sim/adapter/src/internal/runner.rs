@@ -1,0 +1,61 @@
+//! The part of an engine that runs its replicas as other processes.
+
+use std::time::Duration;
+
+use crate::{FileName, Subject, catalog};
+
+/// Runs the replicas of `--exec` or `--server`.
+pub trait Runner {
+    /// Returns the command-line option that selects the engine.
+    fn option(&self) -> &'static str;
+
+    /// Returns the keys and values with which a reproducer identifies the engine.
+    fn provenance(&self) -> Vec<(&'static str, &str)>;
+
+    /// Returns a hash of the engine's programs.
+    fn identity(&self) -> u64;
+
+    /// Calls `run` twice, and describes the first difference in what the replicas did.
+    fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String>;
+
+    /// Returns the engine's own name, without a directory, for the file that is `name` on the disk.
+    fn real_name(&self, _name: FileName) -> Option<String> {
+        None
+    }
+
+    /// Removes the reason why the runner has given up a run, whose verdict then means nothing.
+    fn take_error(&self) -> Option<String> {
+        None
+    }
+
+    /// Removes the replies that clients on this thread have not recognised.
+    fn take_unrecognised_replies(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns the CPU time of the descendants that this process has not waited for.
+    fn unreaped_cpu_time(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Ends the processes that wait for another run.
+    fn stop_idle_processes(&self) {}
+}
+
+fn default_engine() -> Option<&'static dyn Subject> {
+    catalog::find(catalog::default_subject())
+}
+
+/// Returns the runner of the default engine, if it has one.
+#[must_use]
+pub fn default_runner() -> Option<Box<dyn Runner>> {
+    default_engine()?.runner()
+}
+
+/// Returns what the default engine declares.
+#[must_use]
+pub fn default_platform() -> super::Platform {
+    default_engine()
+        .map(Subject::declared_platform)
+        .unwrap_or_default()
+}

@@ -1,0 +1,62 @@
+//! The groups of faults by which an engine can state its fault model.
+
+use serde::{Deserialize, Serialize};
+
+use crate::kinds;
+
+/// A group of faults.
+#[derive(Deserialize, Serialize, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultClass {
+    /// Partitions, delays and broken connections.
+    Network,
+    /// Killed processes.
+    Kill,
+    /// Crashes that lose unsynced data.
+    PowerLoss,
+    /// Paused or slow processes, and slow or stalled disks.
+    Pause,
+    /// Clocks that jump or drift.
+    Clock,
+    /// Reads, writes and fsyncs that fail. The server may exit.
+    DiskError,
+    /// Full disks. The server may exit.
+    DiskFull,
+    /// Corrupt, unreadable and misplaced sectors. The server may exit.
+    Corruption,
+    /// A restart with an empty disk.
+    DiskLoss,
+    /// A restart with an older copy of the disk.
+    StaleDisk,
+    /// Writes of a killed process that land after its restart.
+    LateWrites,
+    /// A return to the old version during an upgrade.
+    Rollback,
+}
+
+/// Returns the class of the kind of fault `name`.
+#[must_use]
+pub fn class_of(name: &str) -> Option<FaultClass> {
+    kinds::all().find(|kind| kind.key.name == name)?.class
+}
+
+/// Returns whether `name` is a kind of fault that has one of the `tolerated` classes, or needs none.
+#[must_use]
+pub fn is_within(name: &str, tolerated: &[FaultClass]) -> bool {
+    kinds::all().any(|kind| {
+        kind.key.name == name && kind.class.is_none_or(|class| tolerated.contains(&class))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_fault_is_within_no_model() {
+        let within =
+            ["kill", "burst", "reboot", "flood"].map(|name| is_within(name, &[FaultClass::Kill]));
+        assert_eq!(within, [true, true, false, false]);
+    }
+}
