@@ -3,13 +3,16 @@
 mod platform;
 mod runner;
 
+use std::net::TcpStream;
 use std::ops::Range;
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
 pub use self::platform::{OperatorFeedback, Platform};
-pub use self::runner::{Runner, default_platform, default_runner};
+pub use self::runner::{
+    Runner, allow_step_reuse, default_platform, default_runner, may_reuse_steps,
+};
 use crate::Node;
 
 /// The part of a disk operation that [`DiskOp`] cannot express.
@@ -84,6 +87,15 @@ pub trait OperatingSystem {
 
     /// Returns whether those commands have yet to succeed.
     fn is_starting(&self) -> bool;
+
+    /// Returns the lines in which a copy of the engine shows the stacks of its threads.
+    fn thread_stacks(&self) -> Vec<String>;
+
+    /// Returns the id and the executable of each of the engine's processes, the main one first.
+    fn processes(&self) -> Vec<(u32, String)>;
+
+    /// Serves `process` to the gdb at `connection`, now and at each later stop. Returns once gdb continues.
+    fn attach_debugger(&mut self, process: u32, connection: TcpStream);
 }
 
 /// A disk without faults whose operations complete at once.

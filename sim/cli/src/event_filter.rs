@@ -141,6 +141,10 @@ impl EventFilter {
         self.key.as_deref()
     }
 
+    pub(crate) fn node(&self) -> Option<&str> {
+        self.node.as_deref()
+    }
+
     /// Returns whether the filter selects a slot or a key.
     #[must_use]
     pub const fn has_slot_or_key(&self) -> bool {

@@ -143,6 +143,7 @@ fn explain(
     mut case: TrialRunner<'_>,
     on_stage: &mut dyn FnMut(&str, u64),
 ) -> Result<Explanation, CommandError> {
+    let _threads = synod_sweep::internal::SearchThreads::keep_for(&spec);
     let (plan, record) = round_trip_and_run(&case, &spec.plan).map_err(CommandError::harness)?;
     spec.plan = plan.clone();
     let recorded = RunSpec {

@@ -21,8 +21,14 @@ pub(crate) fn check_folder(folder: &Path) -> Result<(), CommandError> {
     )))
 }
 
-/// Writes the state at the end of `events`, which are the first events of the run `spec`.
-pub(crate) fn write(folder: &Path, spec: &RunSpec, events: &[Line]) -> io::Result<()> {
+/// Writes the state at the end of `events`, which are the first events of the run `spec`, and the `stacks`
+/// at its failure.
+pub(crate) fn write(
+    folder: &Path,
+    spec: &RunSpec,
+    events: &[Line],
+    stacks: &BTreeMap<String, Vec<String>>,
+) -> io::Result<()> {
     disk_images::at_event(
         spec,
         events.last().map_or(0, |it| it.number),
@@ -30,6 +36,9 @@ pub(crate) fn write(folder: &Path, spec: &RunSpec, events: &[Line]) -> io::Resul
             let (folder, prefix) = (folder.join(node.to_string()), format!("{node} logs: "));
             write_files(&folder.join("data"), &images.visible)?;
             write_files(&folder.join("synced"), &images.durable)?;
+            if let Some(lines) = stacks.get(&node.to_string()) {
+                fs::write(folder.join("stacks.txt"), lines.join("\n") + "\n")?;
+            }
             let lines = events
                 .iter()
                 .filter_map(|it| Some(format!("{} {}\n", it.time, it.text.strip_prefix(&prefix)?)));

@@ -64,6 +64,7 @@ pub mod exit;
 mod explain;
 mod export;
 mod failure_summary;
+mod gdb;
 mod history_source;
 mod hunt;
 mod inspect;

@@ -26,6 +26,7 @@ use synod_sweep::source::ReproMetadata;
 
 use crate::event_filter::EventFilter;
 use crate::failure_summary::{failure_summary, scenario_of};
+use crate::gdb::GdbOptions;
 use crate::inspect::{self, InspectOptions};
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::run_selector::RunSelector;
@@ -68,6 +69,8 @@ pub struct ReplayArgs {
     #[command(flatten)]
     look: InspectOptions,
     #[command(flatten)]
+    debugger: GdbOptions,
+    #[command(flatten)]
     pub(super) run: RunOptions,
     #[command(flatten)]
     work: WorkerOptions,
@@ -101,6 +104,7 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
 
 fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     check_output(arguments)?;
+    arguments.debugger.check()?;
     arguments
         .export
         .as_deref()
@@ -156,17 +160,38 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
     if let Some(out) = &arguments.out {
         write(out, report, again).map_err(CommandError::unwritten(out))?;
     }
-    if let Some(folder) = &arguments.export {
+    let spec_for = |option: &str| {
         if record.verdict == Verdict::Lost {
-            return Err(CommandError::usage(
-                "--export cannot repeat a run that hangs or crashes",
-            ));
+            return Err(CommandError::usage(format!(
+                "{option} cannot repeat a run that hangs or crashes"
+            )));
         }
         let (settings, mut source, target) = arguments.which.resolve(&arguments.run)?;
-        let (spec, _) = synod_sweep::job::run_spec(&settings, source.plan(&target)?);
-        export::write(folder, &spec, arguments.look.until_stop(&report.tale)?)
+        Ok(synod_sweep::job::run_spec(&settings, source.plan(&target)?).0)
+    };
+    if let Some(folder) = &arguments.export {
+        let events = arguments.look.until_stop(&report.tale)?;
+        export::write(folder, &spec_for("--export")?, events, &trace.stacks)
             .map_err(CommandError::unwritten(folder))?;
         print_stderr(&format!("Exported to: {}", folder.display()));
+    }
+    if arguments.debugger.gdb {
+        let events = arguments.look.until_stop(&report.tale)?;
+        let debugged =
+            arguments
+                .debugger
+                .debug(&spec_for("--gdb")?, events, arguments.narrow.node())?;
+        if debugged.digest != record.digest {
+            return Ok(fail(
+                exit::NONDETERMINISTIC,
+                "nondeterminism: the run under gdb has another digest",
+            ));
+        }
+        print_stderr(&format!(
+            "The run under gdb has ended: {}, digest {}",
+            debugged.verdict.name(),
+            debugged.digest
+        ));
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
         if !is_shrunk(&arguments.which.target) {

@@ -5,6 +5,7 @@ use synod_adapter::internal::{DiskDetail, ImmediateDisk, MemoryOp};
 use synod_port::files::{DiskError, DiskOk, DiskOp};
 use synod_scenario::choices::{FaultSite, SeededSource};
 
+pub use crate::run::stepping::SteppedRun;
 use crate::world::disk::{DeviceOutcome, Disk};
 
 /// The simulated disk of a Linux machine, outside a simulation.

@@ -61,6 +61,7 @@ mod precedence;
 mod recovery;
 mod recovery_audit;
 mod state;
+pub(crate) mod stepping;
 
 use final_verdict::Cause;
 pub use state::ACCOUNTED_BYTES_MAX;
@@ -501,6 +502,14 @@ impl<J: TestOracle> Run<J> {
             .as_ref()
             .filter(|_| spec.record != Recording::Nothing);
         trace.failure = recorded_failure.map(|failure| failure.reason.involved());
+        if recorded_failure.is_some_and(|failure| {
+            matches!(failure.class, Verdict::Liveness | Verdict::Expectation)
+        }) {
+            trace.stacks = self
+                .stacks_in_fork
+                .take()
+                .unwrap_or_else(|| self.world.thread_stacks());
+        }
         let mut record = record_with_verdict(&spec.plan, failure);
         record.digest = format!("{:016x}", frozen.digest);
         record.events = frozen.events;

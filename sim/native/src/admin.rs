@@ -15,6 +15,7 @@ const TIMEOUT_ELECTIONS: u64 = 8;
 /// Beyond this many running commands, such a command is dropped.
 const RUNNING_MAX: usize = 4;
 
+#[derive(Clone)]
 struct RunningCommand {
     key: &'static str,
     process: ProcessId,
@@ -25,7 +26,7 @@ struct RunningCommand {
 }
 
 /// The commands that run in one boot of a machine.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct AdminCommands {
     running: Vec<RunningCommand>,
     pub finished: Vec<(Task, TaskOutcome)>,

@@ -7,6 +7,7 @@
 mod arguments;
 mod call;
 pub mod calls;
+pub mod debugger;
 mod descriptors;
 mod epoll;
 pub mod fs;
@@ -116,6 +117,19 @@ impl Kernel {
             gaps: Gaps::default(),
             hardware,
         }
+    }
+
+    /// Gives a clone its own copy of the hardware.
+    pub fn unshare_hardware(&mut self) -> Result<(), RunnerError> {
+        self.hardware = Rc::new(self.hardware.copy()?);
+        self.fs.hardware = self.hardware.clone();
+        Ok(())
+    }
+
+    /// Sends `signal` to `process`, as `kill` would from outside.
+    pub fn signal(&mut self, process: ProcessId, signal: i32) {
+        let info = signals::SignalInfo::sent_by(ProcessId(1), signal, libc::SI_USER);
+        signals::send(self, process, None, info);
     }
 
     /// Starts a process without a parent, in `folder`.

@@ -37,13 +37,17 @@ mod frames;
 #[doc(hidden)]
 pub mod internal;
 mod kernel;
+mod machine;
 mod replica;
 mod server;
 mod server_file;
 mod server_log;
 mod setup;
+mod stacks;
 mod standalone;
 mod startup;
+mod step;
+mod step_cache;
 #[cfg(test)]
 mod tests;
 mod trace;

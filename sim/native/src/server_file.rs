@@ -63,6 +63,23 @@ impl<'de> Deserialize<'de> for Pattern {
     }
 }
 
+/// The name of a signal, such as `SIGQUIT`.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(try_from = "String")]
+pub(crate) struct SignalName(#[cfg_attr(test, schemars(with = "String"))] pub i32);
+
+impl TryFrom<String> for SignalName {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        let signal = name.parse::<nix::sys::signal::Signal>();
+        signal
+            .map(|signal| Self(signal as i32))
+            .map_err(|_| format!("`{name}` is no signal; write a name such as \"SIGQUIT\""))
+    }
+}
+
 /// A value of an option. A number or a boolean stands for its text.
 #[derive(Deserialize)]
 #[serde(from = "Scalar")]
@@ -175,6 +192,9 @@ pub(crate) struct ServerFile {
     /// its replicas, because it hides the bugs of a first start.
     #[serde(default)]
     pub warm_up: bool,
+    /// The signal at which the server logs the stacks of its threads, such as `SIGQUIT` for Go and the JVM. The
+    /// summary of a stall shows them. Only a copy of the server gets the signal, and may die of it.
+    pub stack_signal: Option<SignalName>,
     /// A command that forms a new cluster, such as MongoDB's `replSetInitiate`. It runs on the first replica's
     /// machine once the replicas are up, and is repeated until it exits with status 0. A scenario starts after that.
     pub bootstrap: Option<Template>,

@@ -56,7 +56,7 @@ impl Role {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ServerLog {
     unfinished: Vec<u8>,
     recent: VecDeque<String>,

@@ -19,7 +19,7 @@ use crate::kernel::net::Network;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
-use crate::replica::{EPOCH, UPTIME};
+use crate::machine::{EPOCH, UPTIME};
 use crate::server::Definition;
 use crate::server_file::placeholders::{NEW_VERSION, Placeholders};
 use crate::server_file::{ServerFile, Template};

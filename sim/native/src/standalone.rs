@@ -17,7 +17,7 @@ use crate::kernel::output::Stream;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler, text};
-use crate::replica::{SERVER_EPOCH, UPTIME};
+use crate::machine::{SERVER_EPOCH, UPTIME};
 use crate::server_file::placeholders::find_program;
 use crate::trace::TracedPlatform;
 

@@ -18,6 +18,7 @@ use crate::server_log::ServerLog;
 const TIMEOUT_ELECTIONS: u64 = 200;
 
 /// The startup of one founder.
+#[derive(Clone)]
 pub(crate) struct Startup {
     /// The keys and the commands that have yet to succeed, in order.
     remaining: VecDeque<(&'static str, &'static Template)>,

@@ -6,6 +6,7 @@
 mod affinity;
 pub mod cpu;
 mod filter;
+mod memory_copy;
 mod memory_use;
 mod spin;
 #[expect(unsafe_code, reason = "tracing a process needs it")]
@@ -23,7 +24,7 @@ use self::affinity::CpuPin;
 use self::sys::SharedClock;
 use self::tracee::Tracee;
 use crate::error::RunnerError;
-use crate::kernel::platform::{AddressSpace, Clock, Platform, Program, Registers};
+use crate::kernel::platform::{AddressSpace, Clock, CopiedMemory, Platform, Program, Registers};
 
 /// Starts the processes of one machine, which share a clock.
 pub(crate) struct TracedPlatform {
@@ -53,6 +54,12 @@ impl Platform for TracedPlatform {
         let (tracee, registers) =
             Tracee::spawn(program, content, self.clock.file(), random, self.spin_limit)?;
         Ok((Rc::new(tracee), registers))
+    }
+
+    fn copy(&self, shared: &mut CopiedMemory) -> Result<Box<dyn Platform>, RunnerError> {
+        let copy = Self::new(self.spin_limit)?;
+        shared.copy_file(self.clock.file(), copy.clock.file().try_clone()?)?;
+        Ok(Box::new(copy))
     }
 
     fn cpu_info(&self) -> String {

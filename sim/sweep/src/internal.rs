@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
+pub use crate::shrink::search_threads::SearchThreads;
 
 /// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
 /// engine is built in or the folder is from release 0.1.3 or older.

@@ -23,6 +23,7 @@ mod merge_faults;
 pub(crate) mod repro_file;
 mod reseed;
 pub mod search;
+pub(crate) mod search_threads;
 #[cfg(test)]
 mod tests;
 pub mod trial_runner;

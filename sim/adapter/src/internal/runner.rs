@@ -1,5 +1,6 @@
 //! The part of an engine that runs its replicas as other processes.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use crate::{FileName, Subject, catalog};
@@ -58,4 +59,20 @@ pub fn default_platform() -> super::Platform {
     default_engine()
         .map(Subject::declared_platform)
         .unwrap_or_default()
+}
+
+thread_local! {
+    static REUSES_STEPS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Lets the replicas on this thread answer a sequence of inputs that an earlier run had from memory. Such runs
+/// cannot reveal nondeterminism. The memory is freed when the thread ends.
+pub fn allow_step_reuse() {
+    REUSES_STEPS.set(true);
+}
+
+/// Returns whether this thread has called [`allow_step_reuse`].
+#[must_use]
+pub fn may_reuse_steps() -> bool {
+    REUSES_STEPS.get()
 }

@@ -3,6 +3,8 @@
 //! [`Line`](super::event_log::Line) cannot gain fields, so each line has an [`EventRecord`] at the
 //! same index of a second list. The record holds what the line's tags lack.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{FaultNumber, Node};
@@ -23,6 +25,9 @@ pub struct TypedTrace {
     pub events: Vec<EventRecord>,
     /// What the run's failure is about, or `None` if only its message is known.
     pub failure: Option<Involved>,
+    /// After a stall, the lines in which each replica shows the stacks of its threads.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub stacks: BTreeMap<String, Vec<String>>,
 }
 
 impl TypedTrace {

@@ -325,8 +325,12 @@ impl<J: TestOracle> Run<J> {
         let mut fork = self.world.fork_with_outage(&all, observers());
         // If the audit panicked, it panics again here, and the event log ends at that point.
         let _ = catch_panic(|| {
-            fork.run_recoveries();
-            if let Some(copy) = fork.quorum_fork(quorum) {
+            let recovers_all = !fork.subject().declared_platform().is_boot_costly;
+            let copy = recovers_all.then(|| {
+                fork.run_recoveries();
+                fork.quorum_fork(quorum)
+            });
+            if let Some(copy) = copy.flatten() {
                 fork = copy;
             } else {
                 fork = self.world.fork_with_outage(quorum, observers());
@@ -339,7 +343,7 @@ impl<J: TestOracle> Run<J> {
                 serve_after_second_outage(&mut fork, within);
             }
         });
-        self.world.observer_mut().1 = fork.observer_mut().1.take();
+        self.report_fork(&mut fork);
         fork.drop_poisoned_processes();
     }
 }

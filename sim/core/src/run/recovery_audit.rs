@@ -51,8 +51,7 @@ impl<J: TestOracle> Run<J> {
             (None, None) => Ok(()),
         });
         if result.is_err() {
-            // Report the fork's event log and history, which contain the failure.
-            self.world.observer_mut().1 = fork.observer_mut().1.take();
+            self.report_fork(&mut fork);
         }
         result
     }

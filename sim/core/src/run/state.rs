@@ -183,6 +183,8 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) inconclusive_audit: Option<RunFailure>,
     /// The first excused stall of a run that has continued past it.
     pub(super) excused_stall: Option<RunFailure>,
+    /// The threads' stacks in the fork of a failed audit, if the run is recorded.
+    pub(super) stacks_in_fork: Option<BTreeMap<String, Vec<String>>>,
     pub(super) final_stats: Option<StatsSnapshot>,
     /// Whether a panic destroyed a process's counters of the injected bug.
     pub(super) bug_counts_lost: bool,
@@ -239,6 +241,7 @@ impl<J: TestOracle> Run<J> {
             failure: None,
             inconclusive_audit: None,
             excused_stall: None,
+            stacks_in_fork: None,
             final_stats: None,
             bug_counts_lost: false,
         }
@@ -257,6 +260,7 @@ impl<J: TestOracle> Run<J> {
             failure: self.failure.clone(),
             inconclusive_audit: self.inconclusive_audit.clone(),
             excused_stall: self.excused_stall.clone(),
+            stacks_in_fork: self.stacks_in_fork.clone(),
             final_stats: self.final_stats.clone(),
             ..*self
         })
@@ -297,16 +301,20 @@ impl<J: TestOracle> Run<J> {
         }
     }
 
-    /// Runs to the end and stores the result in `self.failure`. An inconclusive audit takes
-    /// precedence over a pass and over an excused stall.
     pub(super) fn run_to_completion(&mut self) {
-        let ended = loop {
-            if self.phase == Phase::Finished {
-                break self.check_plan_was_followed();
-            }
-            if let Err(failure) = self.step() {
-                break Err(self.most_severe_failure(failure));
-            }
+        let mut result = Ok(());
+        while result.is_ok() && self.phase != Phase::Finished {
+            result = self.step();
+        }
+        self.end_with(result);
+    }
+
+    /// Stores the result of a run whose last step had `result` in `self.failure`. An inconclusive audit takes
+    /// precedence over a pass and over an excused stall.
+    pub(super) fn end_with(&mut self, result: StepResult) {
+        let ended = match result {
+            Ok(()) => self.check_plan_was_followed(),
+            Err(failure) => Err(self.most_severe_failure(failure)),
         };
         let failure = ended.err().or(self.excused_stall.take());
         let inconclusive = self.inconclusive_audit.take();
@@ -543,6 +551,13 @@ impl<J: TestOracle> Run<J> {
             failure.reason = panic_in_fork(description.to_owned(), failure.reason);
             failure
         })
+    }
+
+    /// Makes a recorded run report the event log and the history of `fork`, which contain the failure.
+    pub(super) fn report_fork<A: Observer>(&mut self, fork: &mut World<(A, Option<Recorders>)>) {
+        let recorders = fork.observer_mut().1.take();
+        self.stacks_in_fork = recorders.is_some().then(|| fork.thread_stacks());
+        self.world.observer_mut().1 = recorders;
     }
 
     /// Returns those of `nodes` that have not halted permanently because of corruption.

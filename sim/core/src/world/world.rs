@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::OperatingSystem;
 use synod_adapter::process::{Setup, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::internal::LockChecker;
@@ -579,6 +580,24 @@ impl<O: Observer> World<O> {
     #[must_use]
     pub const fn unexplained_halt(&self) -> Option<&UnexplainedHalt> {
         self.sim.cluster.storage_checks.unexplained_halt.as_ref()
+    }
+
+    pub(crate) fn operating_system(&mut self, node: Node) -> Option<&mut dyn OperatingSystem> {
+        self.sim.cluster.machines[node].operating_system()
+    }
+
+    /// Returns the stacks of the threads of each running replica that can show them.
+    pub(crate) fn thread_stacks(&mut self) -> BTreeMap<String, Vec<String>> {
+        let replicas = self.sim.cluster.config.replicas();
+        replicas
+            .filter_map(|node| {
+                Some((
+                    node.to_string(),
+                    self.operating_system(node)?.thread_stacks(),
+                ))
+            })
+            .filter(|(_, lines)| !lines.is_empty())
+            .collect()
     }
 
     /// Names the replicas that received a `NoSpace` error within the last second, as a note for a

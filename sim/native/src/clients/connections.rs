@@ -22,6 +22,7 @@ const ATTEMPTS_MAX: usize = 3;
 const REPLY_MAX: usize = 16 << 20;
 
 /// The sender of a request.
+#[derive(Clone)]
 enum Origin {
     Client(Client, u64, Action),
     Lock(LockRequest),
@@ -38,6 +39,7 @@ impl Origin {
 }
 
 /// A request that waits for its reply.
+#[derive(Clone)]
 struct Exchange {
     origin: Origin,
     commands: usize,
@@ -46,6 +48,7 @@ struct Exchange {
 }
 
 /// The client connections to one boot of a server.
+#[derive(Clone)]
 pub(crate) struct Connections {
     rules: &'static ClientRules,
     /// Requests for locks share the connections that have no client.

@@ -14,6 +14,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
 use crate::{blame, frames};
 
+#[derive(Clone)]
 pub(crate) enum Frontend {
     Connections(Connections),
     /// The server itself reads lines.

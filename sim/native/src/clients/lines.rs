@@ -22,6 +22,7 @@ const BUFFER_MAX: usize = 16 << 20;
 /// The sender of Maelstrom's `init`. The simulator's clients start at `c1`.
 const INIT_CLIENT: &str = "c0";
 
+#[derive(Clone)]
 pub(crate) struct LineChannel {
     /// The program's standard input and output, once it has started.
     pub(super) pipes: Option<[PipeId; 2]>,

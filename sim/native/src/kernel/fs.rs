@@ -50,7 +50,7 @@ pub(crate) struct FileSystem {
     pub disk: DiskQueue,
     /// The files that have been mapped in this boot.
     pub mappings: BTreeMap<InodeId, Mapping>,
-    hardware: Rc<Hardware>,
+    pub(super) hardware: Rc<Hardware>,
 }
 
 impl FileSystem {

@@ -5,9 +5,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::rc::Rc;
 
+use super::debugger::Debugger;
 use super::memory::Memory;
-use super::platform::Platform;
+use super::platform::{CopiedMemory, Platform};
 use super::table::{Id, Table};
+use crate::error::RunnerError;
 
 pub(crate) type SpaceId = Id<Memory>;
 pub(crate) type MemoryFileId = Id<Rc<File>>;
@@ -19,16 +21,45 @@ pub(crate) struct Hardware {
     pub files: RefCell<Table<Rc<File>>>,
     /// The standard input of the programs that the runner starts.
     pub input: RefCell<Box<dyn Read>>,
+    pub debugger: RefCell<Option<Box<Debugger>>>,
 }
 
 impl Hardware {
     pub fn new(platform: impl Platform + 'static) -> Self {
+        Self::on(Box::new(platform))
+    }
+
+    fn on(platform: Box<dyn Platform>) -> Self {
         Self {
-            platform: Box::new(platform),
+            platform,
+            debugger: RefCell::default(),
             spaces: RefCell::default(),
             files: RefCell::default(),
             input: RefCell::new(Box::new(io::empty())),
         }
+    }
+
+    /// Copies the clock, the mapped files and the address spaces. The copy has no input and no debugger.
+    pub fn copy(&self) -> Result<Self, RunnerError> {
+        let mut shared = CopiedMemory::default();
+        let mut copy = Self::on(self.platform.copy(&mut shared)?);
+        (copy.files, copy.spaces) = (self.files.clone(), self.spaces.clone());
+        for file in copy.files.get_mut().values_mut() {
+            *file = shared.copy_file(file, self.platform.memory_file()?)?;
+        }
+        for space in copy.spaces.get_mut().values_mut() {
+            *space = Memory(space.copy(&mut shared)?);
+        }
+        Ok(copy)
+    }
+
+    /// Returns the most memory that a copy can take, before it grows.
+    pub fn resident_bytes(&self) -> u64 {
+        self.spaces
+            .borrow()
+            .values()
+            .map(|space| space.resident_bytes())
+            .sum()
     }
 
     pub fn memory(&self, space: SpaceId) -> Memory {

@@ -1,14 +1,17 @@
 //! What the kernel needs from real hardware: a CPU and memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
+use std::io;
 use std::ops::Range;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::rc::Rc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use syscalls::Sysno;
 
+use super::fs::mapping::for_each_page;
 use super::tasks::ThreadId;
 use crate::error::RunnerError;
 
@@ -44,6 +47,29 @@ pub(crate) struct SharedRegion {
     pub object: u64,
     pub offset: u64,
     pub is_writable: bool,
+}
+
+/// The shared memory of a machine that is being copied, by the [object](SharedRegion::object) of the original.
+#[derive(Default)]
+pub(crate) struct CopiedMemory {
+    pub files: BTreeMap<u64, Rc<File>>,
+    /// Memory that only its mappings refer to, with the offsets and lengths that are copied so far.
+    pub unnamed: BTreeMap<u64, (File, BTreeSet<(u64, u64)>)>,
+}
+
+impl CopiedMemory {
+    /// Fills the empty file `copy` with the content of `original`.
+    pub fn copy_file(&mut self, original: &File, copy: File) -> io::Result<Rc<File>> {
+        let (metadata, copy, mut result) = (original.metadata()?, Rc::new(copy), Ok(()));
+        copy.set_len(metadata.len())?;
+        for_each_page(original, |offset, page| {
+            if result.is_ok() {
+                result = copy.write_all_at(page, offset);
+            }
+        })?;
+        self.files.insert(metadata.ino(), copy.clone());
+        result.map(|()| copy)
+    }
 }
 
 /// What a process can find out about its loaded program.
@@ -158,6 +184,9 @@ pub(crate) trait Platform {
 
     fn clock(&self) -> &Clock;
 
+    /// Returns a platform with a copy of the clock, which it adds to `shared`.
+    fn copy(&self, shared: &mut CopiedMemory) -> Result<Box<dyn Platform>, RunnerError>;
+
     /// Returns the content of `/proc/cpuinfo`.
     fn cpu_info(&self) -> String;
 
@@ -195,6 +224,21 @@ pub(crate) trait AddressSpace {
 
     /// Returns a copy of the memory, without any thread.
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError>;
+
+    /// Returns a copy for another machine, with the threads' vector registers and its shared memory from `shared`.
+    fn copy(&self, shared: &mut CopiedMemory) -> Result<Rc<dyn AddressSpace>, RunnerError>;
+
+    /// Runs one instruction of `thread`, and returns its trap if it needs the kernel.
+    fn run_instruction(
+        &self,
+        thread: ThreadId,
+        registers: &mut Registers,
+    ) -> Result<Option<Trap>, RunnerError>;
+
+    /// Replaces a byte of code, and returns the old one.
+    fn patch(&self, address: u64, byte: u8) -> nix::Result<u8>;
+
+    fn resident_bytes(&self) -> u64;
 
     fn image(&self) -> &Image;
 }

@@ -12,7 +12,7 @@ use super::net::sessions;
 use super::platform::Trap;
 use super::signals::{self, SignalInfo};
 use super::tasks::{Blocked, Thread, ThreadId};
-use super::{Kernel, lifecycle};
+use super::{Kernel, debugger, lifecycle};
 use crate::error::RunnerError;
 use crate::transcript;
 
@@ -146,6 +146,7 @@ pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
         }
         if has_news {
             signals::deliver_pending(kernel)?;
+            debugger::check_exit(kernel);
             lifecycle::remove_exited(kernel)?;
         }
         kernel.collect_effects();
@@ -189,7 +190,7 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
     let (start, process) = (kernel.now(), kernel.tasks[thread].process);
     kernel.clock().advance(kernel.scheduler.call_time());
     let memory = kernel.memory_of(process);
-    let trap = memory.run(thread, &mut kernel.tasks[thread].registers)?;
+    let trap = debugger::run(kernel, &memory, thread)?;
     if kernel.clock().was_polled() {
         kernel.clock().advance(CLOCK_LOOP_TIME);
     }

@@ -62,6 +62,22 @@ impl AddressSpace for PlainMemory {
         Ok(Rc::new(Self(self.0.clone(), Image::default())))
     }
 
+    fn copy(&self, _: &mut platform::CopiedMemory) -> Result<Rc<dyn AddressSpace>, RunnerError> {
+        self.fork()
+    }
+
+    fn run_instruction(&self, _: ThreadId, _: &mut Registers) -> Result<Option<Trap>, RunnerError> {
+        Err(RunnerError::Killed)
+    }
+
+    fn patch(&self, _: u64, _: u8) -> nix::Result<u8> {
+        Err(Errno::EFAULT)
+    }
+
+    fn resident_bytes(&self) -> u64 {
+        0
+    }
+
     fn image(&self) -> &Image {
         &self.1
     }
@@ -83,6 +99,10 @@ impl Platform for Clock {
                 ..Registers::default()
             },
         ))
+    }
+
+    fn copy(&self, _: &mut platform::CopiedMemory) -> Result<Box<dyn Platform>, RunnerError> {
+        Err(RunnerError::Killed)
     }
 
     fn cpu_info(&self) -> String {

@@ -1,5 +1,6 @@
 //! What the host knows about the memory of a tracee.
 
+use std::ops::Range;
 use std::{fs, io};
 
 use nix::sys::resource::{Resource, getrlimit};
@@ -16,41 +17,82 @@ pub(super) fn address_space_limit() -> Option<u64> {
     (hard != libc::RLIM_INFINITY).then_some(hard)
 }
 
-pub(super) fn check_resident_size(pid: Pid) -> Result<(), RunnerError> {
+pub(super) fn resident_bytes(pid: Pid) -> io::Result<u64> {
     let sizes = fs::read_to_string(format!("/proc/{pid}/statm"))?;
     let pages = sizes
         .split(' ')
         .nth(1)
         .and_then(|field| field.parse::<u64>().ok());
-    if pages > Some(MEMORY_BYTES / PAGE) {
+    Ok(pages.unwrap_or(0) * PAGE)
+}
+
+pub(super) fn check_resident_size(pid: Pid) -> Result<(), RunnerError> {
+    if resident_bytes(pid)? > MEMORY_BYTES {
         Err(RunnerError::MemoryLimit)
     } else {
         Ok(())
     }
 }
 
-pub(super) fn shared_regions(pid: Pid) -> io::Result<Vec<SharedRegion>> {
-    let hex = |field: &str| u64::from_str_radix(field, 16).ok();
-    let parse = |line: &str| {
-        let mut fields = line.split(' ');
-        let (range, access) = (
-            fields.next()?,
-            fields.next().filter(|access| access.ends_with('s'))?,
-        );
-        let (start, end) = range.split_once('-')?;
-        let (offset, device, object) = (fields.next()?, fields.next()?, fields.next()?);
-        // Files of the host are on other devices, whose inode numbers can be the same.
-        device.starts_with("00:").then_some(SharedRegion {
+/// A mapping of a process. See proc(5).
+pub(super) struct Area {
+    pub addresses: Range<u64>,
+    /// As in `rw-s`.
+    pub access: String,
+    pub offset: u64,
+    /// The inode of a memory file or of anonymous shared memory.
+    pub object: Option<u64>,
+    /// `VmFlags`, which only `smaps` has.
+    pub flags: String,
+}
+
+impl Area {
+    fn parse(line: &str) -> Option<Self> {
+        let hex = |field: &str| u64::from_str_radix(field, 16).ok();
+        let mut fields = line.split_ascii_whitespace();
+        let (start, end) = fields.next()?.split_once('-')?;
+        let (access, offset, inode) = (fields.next()?, fields.next()?, fields.nth(1)?);
+        let is_memory = matches!(fields.next(), Some("/memfd:synod" | "/dev/zero"));
+        Some(Self {
             addresses: hex(start)?..hex(end)?,
-            object: object.parse().ok()?,
+            access: access.to_owned(),
             offset: hex(offset)?,
-            is_writable: access.contains('w'),
+            object: inode.parse().ok().filter(|_| is_memory),
+            flags: String::new(),
+        })
+    }
+
+    pub const fn length(&self) -> u64 {
+        self.addresses.end - self.addresses.start
+    }
+
+    pub fn is_shared(&self) -> bool {
+        self.access.ends_with('s')
+    }
+}
+
+/// Reads `file`, which is `maps` or the slower `smaps`.
+pub(super) fn areas(pid: Pid, file: &str) -> io::Result<Vec<Area>> {
+    let mut areas = Vec::<Area>::new();
+    for line in String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/{file}"))?).lines() {
+        match (line.strip_prefix("VmFlags:"), areas.last_mut()) {
+            (Some(flags), Some(area)) => flags.clone_into(&mut area.flags),
+            _ => areas.extend(Area::parse(line)),
+        }
+    }
+    Ok(areas)
+}
+
+pub(super) fn shared_regions(pid: Pid) -> io::Result<Vec<SharedRegion>> {
+    let region = |area: Area| {
+        Some(SharedRegion {
+            object: area
+                .object
+                .filter(|_| area.is_shared() && area.addresses.start != CLOCK_PAGE)?,
+            offset: area.offset,
+            is_writable: area.access.contains('w'),
+            addresses: area.addresses,
         })
     };
-    let maps = fs::read(format!("/proc/{pid}/maps"))?;
-    Ok(String::from_utf8_lossy(&maps)
-        .lines()
-        .filter_map(parse)
-        .filter(|region| region.addresses.start != CLOCK_PAGE)
-        .collect())
+    Ok(areas(pid, "maps")?.into_iter().filter_map(region).collect())
 }

@@ -20,10 +20,12 @@ use syscalls::Sysno;
 
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
-use super::{cpu, filter, memory_use, sys, vdso};
+use super::{cpu, filter, memory_copy, memory_use, sys, vdso};
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
-use crate::kernel::platform::{AddressSpace, Image, Program, Registers, SharedRegion, Trap, USER};
+use crate::kernel::platform::{
+    AddressSpace, CopiedMemory, Image, Program, Registers, SharedRegion, Trap, USER,
+};
 use crate::kernel::tasks::ThreadId;
 use crate::kernel::text::to_host;
 
@@ -41,7 +43,7 @@ const CPUID: [u8; 2] = [0x0f, 0xa2];
 const AT_MINSIGSTKSZ: u64 = 51;
 
 pub(super) struct Tracee {
-    pid: Pid,
+    pub pid: Pid,
     /// Whether the process was waited for, after which `pid` may name another one.
     is_reaped: Cell<bool>,
     image: Image,
@@ -110,6 +112,15 @@ impl Tracee {
         tracee.install_filter()?;
         tracee.start_cpu_timer()?;
         Ok((tracee, registers))
+    }
+
+    pub fn fork_process(&self) -> Result<Self, RunnerError> {
+        let flags = (libc::CLONE_PARENT | libc::SIGCHLD) as u64;
+        let pid = self.inject(Sysno::clone, [flags, 0, 0, 0, 0, 0])??;
+        let mut child = Self::adopt(Pid::from_raw(pid as i32), self.spin_limit)?;
+        (child.image, child.injector) = (self.image.clone(), self.injector);
+        child.start_cpu_timer()?;
+        Ok(child)
     }
 
     /// Takes over a new child, and waits for its first stop.
@@ -490,12 +501,46 @@ impl AddressSpace for Tracee {
     }
 
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError> {
-        let flags = (libc::CLONE_PARENT | libc::SIGCHLD) as u64;
-        let pid = self.inject(Sysno::clone, [flags, 0, 0, 0, 0, 0])??;
-        let mut child = Self::adopt(Pid::from_raw(pid as i32), self.spin_limit)?;
-        (child.image, child.injector) = (self.image.clone(), self.injector);
-        child.start_cpu_timer()?;
-        Ok(Rc::new(child))
+        Ok(Rc::new(self.fork_process()?))
+    }
+
+    fn copy(&self, shared: &mut CopiedMemory) -> Result<Rc<dyn AddressSpace>, RunnerError> {
+        let mut copy = memory_copy::copy(self, shared)?;
+        (copy.loaded, copy.saved) = (self.loaded.clone(), self.saved.clone());
+        Ok(Rc::new(copy))
+    }
+
+    fn run_instruction(
+        &self,
+        thread: ThreadId,
+        registers: &mut Registers,
+    ) -> Result<Option<Trap>, RunnerError> {
+        self.load(thread)?;
+        // A step out of a skipped system call would end before any instruction.
+        self.inject(Sysno::getpid, [0; 6])??;
+        registers.orig_rax = u64::MAX;
+        sys::set_registers(self.pid, registers)?;
+        let step = self.step()?;
+        *registers = self.registers()?;
+        let Step::Trapped(trap) = step else {
+            return Ok(None);
+        };
+        if trap == Trap::Call {
+            registers.r11 &= !TRAP_FLAG;
+        }
+        Ok((!self.handle_hidden(trap, registers)?).then_some(trap))
+    }
+
+    fn patch(&self, address: u64, byte: u8) -> nix::Result<u8> {
+        let aligned = (address & !7) as ptrace::AddressType;
+        let mut word = ptrace::read(self.pid, aligned)?.to_le_bytes();
+        let old = std::mem::replace(&mut word[address as usize & 7], byte);
+        ptrace::write(self.pid, aligned, i64::from_le_bytes(word))?;
+        Ok(old)
+    }
+
+    fn resident_bytes(&self) -> u64 {
+        memory_use::resident_bytes(self.pid).unwrap_or(0)
     }
 
     fn image(&self) -> &Image {

@@ -17,6 +17,7 @@ use synod_scenario::plan::{Checks, Plan};
 
 use crate::shrink::amounts::Amount;
 use crate::shrink::repro_file::{ReproFile, SettingPath};
+use crate::shrink::search_threads::SearchThreads;
 use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::{edits, faults};
 
@@ -53,6 +54,7 @@ pub fn shrink(
     plan: &Plan,
     on_improvement: &mut dyn FnMut(&Plan, &TrialRunner<'_>),
 ) -> Result<Shrunk, String> {
+    let _threads = SearchThreads::keep_for(&case.spec);
     let (best, record) = round_trip_and_run(&case, plan)?;
     case.mark_tried(&best);
     case.set_original(&best, &record);

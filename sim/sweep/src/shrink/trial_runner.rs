@@ -14,19 +14,17 @@ use std::sync::{Mutex, PoisonError};
 use synod_adapter::catalog;
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_check::panics::catch_panic;
-use synod_core::run::{RunSpec, run};
+use synod_core::run::RunSpec;
 use synod_reports::fingerprint::{BEYOND_CONTRACT, split_site};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
+use crate::shrink::search_threads::{self, STACK};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
-/// The stack size of a worker thread in bytes, which equals that of a main thread.
-const STACK: usize = 8 << 20;
 
 /// The failure that a candidate must reproduce.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -401,7 +399,7 @@ fn run_plan(spec: &RunSpec, plan: &Plan) -> RunRecord {
         ..spec.clone()
     };
     let blank = || RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
-    catch_panic(|| run(&spec).record).unwrap_or_else(|_| blank())
+    search_threads::run(spec).unwrap_or_else(blank)
 }
 
 fn hash_of(plan: &Plan) -> u64 {

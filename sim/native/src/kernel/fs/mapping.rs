@@ -31,7 +31,7 @@ pub(crate) struct Mapping {
 }
 
 /// Calls `visit` with the offset and the bytes of each page of `file` that is not a hole.
-fn for_each_page(file: &File, mut visit: impl FnMut(u64, &[u8])) -> io::Result<()> {
+pub(crate) fn for_each_page(file: &File, mut visit: impl FnMut(u64, &[u8])) -> io::Result<()> {
     let mut end = 0;
     while let Ok(start) = lseek(file, end, Whence::SeekData) {
         end = lseek(file, start, Whence::SeekHole)?;

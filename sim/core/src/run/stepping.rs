@@ -1,0 +1,81 @@
+//! A run that its caller advances, copies and inspects.
+
+use synod_adapter::internal::OperatingSystem;
+use synod_adapter::{Node, catalog};
+use synod_check::panics::catch_panic;
+use synod_check::trace::event_record::TypedTrace;
+use synod_reports::record::RunRecord;
+
+use super::state::{Phase, Run};
+use super::{RunChecker, RunSpec};
+
+/// A run between two events.
+pub struct SteppedRun<'a> {
+    spec: &'a RunSpec,
+    run: Run<RunChecker>,
+}
+
+impl<'a> SteppedRun<'a> {
+    /// Returns `None` if the engine is not in the catalog.
+    #[must_use]
+    pub fn start(spec: &'a RunSpec) -> Option<Self> {
+        let subject = catalog::find(&spec.subject)?;
+        let checker = RunChecker::new(
+            spec.plan.cluster.replicas,
+            subject.reader(),
+            spec.checks,
+            spec.jury.clone(),
+        );
+        Some(Self {
+            spec,
+            run: Run::start(spec, subject, checker),
+        })
+    }
+
+    /// Handles the next event and its audits. Returns `false` if the run had already ended.
+    pub fn step(&mut self) -> bool {
+        let run = &mut self.run;
+        if run.failure.is_some() || run.phase == Phase::Finished {
+            return false;
+        }
+        if let Err(panic) = catch_panic(|| {
+            run.step()
+                .unwrap_or_else(|failure| run.end_with(Err(failure)))
+        }) {
+            run.record_panic(&panic);
+        }
+        true
+    }
+
+    /// Advances through the step that has `event` of the event log, and returns the number of steps.
+    pub fn run_through(&mut self, event: u64) -> usize {
+        std::iter::from_fn(|| (self.run.world.number() <= event && self.step()).then_some(()))
+            .count()
+    }
+
+    /// Returns `None` if the engine cannot be copied.
+    #[must_use]
+    pub fn copy(&self) -> Option<Self> {
+        Some(Self {
+            spec: self.spec,
+            run: self.run.fork()?,
+        })
+    }
+
+    /// Returns the kernel of `node`, if it is running and has one.
+    pub fn operating_system(&mut self, node: Node) -> Option<&mut dyn OperatingSystem> {
+        self.run.world.operating_system(node)
+    }
+
+    /// Runs to the end.
+    #[must_use]
+    pub fn finish(mut self) -> RunRecord {
+        while self.step() {}
+        if self.run.failure.is_none() {
+            self.run.end_with(Ok(()));
+        }
+        self.run
+            .into_outcome(self.spec, &mut TypedTrace::default())
+            .record
+    }
+}

@@ -1,0 +1,93 @@
+//! Threads that outlive the runs of a search, so that later runs can [reuse](allow_step_reuse) their steps.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "threads execute whole runs, whose results do not depend on the thread"
+)]
+
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use synod_adapter::catalog;
+use synod_adapter::internal::allow_step_reuse;
+use synod_check::panics::catch_panic;
+use synod_core::run::{self, RunSpec};
+use synod_reports::record::RunRecord;
+
+/// The stack size of a thread in bytes, which equals that of a main thread.
+pub(super) const STACK: usize = 8 << 20;
+
+/// The idle threads, while a [`SearchThreads`] exists.
+static IDLE: Mutex<Option<Vec<Worker>>> = Mutex::new(None);
+
+fn idle() -> MutexGuard<'static, Option<Vec<Worker>>> {
+    IDLE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+struct Worker {
+    specs: Sender<RunSpec>,
+    records: Receiver<Option<RunRecord>>,
+    thread: JoinHandle<()>,
+}
+
+impl Worker {
+    fn start() -> Self {
+        let ((specs, inbox), (outbox, records)) = (mpsc::channel(), mpsc::channel());
+        let thread = thread::Builder::new().stack_size(STACK).spawn(move || {
+            allow_step_reuse();
+            let _ = inbox
+                .iter()
+                .all(|spec| outbox.send(run_here(&spec)).is_ok());
+        });
+        Self {
+            specs,
+            records,
+            thread: thread.expect("a thread can be started"),
+        }
+    }
+}
+
+/// Keeps the threads of a search, and the processes that they hold, until it is dropped.
+pub struct SearchThreads(());
+
+impl SearchThreads {
+    /// Returns `None` if the engine of `spec` is so fast that reuse gains nothing.
+    #[must_use]
+    pub fn keep_for(spec: &RunSpec) -> Option<Self> {
+        catalog::find(&spec.subject)?
+            .declared_platform()
+            .is_boot_costly
+            .then(|| {
+                idle().get_or_insert_default();
+                Self(())
+            })
+    }
+}
+
+impl Drop for SearchThreads {
+    fn drop(&mut self) {
+        for Worker { specs, thread, .. } in idle().take().unwrap_or_default() {
+            drop(specs);
+            let _ = thread.join();
+        }
+    }
+}
+
+fn run_here(spec: &RunSpec) -> Option<RunRecord> {
+    catch_panic(|| run::run(spec).record).ok()
+}
+
+/// Runs `spec`, on a kept thread if there are any. Returns `None` if a panic escapes the run.
+pub(super) fn run(spec: RunSpec) -> Option<RunRecord> {
+    let Some(worker) = idle().as_mut().map(Vec::pop) else {
+        return run_here(&spec);
+    };
+    let worker = worker.unwrap_or_else(Worker::start);
+    worker.specs.send(spec).ok()?;
+    let record = worker.records.recv().ok()?;
+    if let Some(idle) = &mut *idle() {
+        idle.push(worker);
+    }
+    record
+}
