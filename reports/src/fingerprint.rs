@@ -38,7 +38,7 @@ pub fn with_note(message: String, note: Option<String>) -> String {
     }
 }
 
-const TAG: &str = " [synod-fingerprint: ";
+pub(crate) const TAG: &str = " [synod-fingerprint: ";
 
 /// Returns `message`, tagged if necessary so that it has the fingerprint of `identity`.
 #[doc(hidden)]

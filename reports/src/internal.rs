@@ -17,3 +17,16 @@ pub fn issue(
 ) -> Issue {
     triage::draft(program, failure, preceded, shrunk, sweep)
 }
+
+/// Returns the fingerprint of those failures with `fingerprint` that meet `condition`.
+#[must_use]
+pub fn refined_fingerprint(fingerprint: &str, condition: &str) -> String {
+    crate::fingerprint::scoped(fingerprint, condition)
+}
+
+/// Tags `message` so that it has `fingerprint`, which must be one of its check.
+#[must_use]
+pub fn with_fingerprint(message: &str, fingerprint: &str) -> String {
+    let hash = fingerprint.rsplit('-').next().unwrap_or_default();
+    format!("{message}{}{hash}]", crate::fingerprint::TAG)
+}

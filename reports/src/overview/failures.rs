@@ -18,6 +18,10 @@ pub struct FailureFiles {
     pub replay: String,
     /// The text of the shrunk reproducer.
     pub shrunk: Option<String>,
+    /// What the shrunk run needs to fail, in words.
+    pub needs: Option<String>,
+    /// The fingerprint of an earlier failure with the same cause, under which this one is shown.
+    pub same_cause_as: Option<String>,
     /// The label and the path of each file.
     pub links: Vec<(&'static str, String)>,
 }
@@ -26,6 +30,7 @@ pub(super) fn failures(overview: &Overview<'_>, limits: Limits) -> String {
     let summary = overview.summary;
     let is_known = |failure: &Failure| failure.is_known(&summary.known, &failure.scenario);
     let mut failures: Vec<_> = summary.failures.iter().chain(&summary.undecided).collect();
+    failures.retain(|failure| same_cause_as(overview, failure).is_none());
     failures.sort_by_key(|failure| is_known(failure));
     let cards = failures
         .iter()
@@ -36,6 +41,14 @@ pub(super) fn failures(overview: &Overview<'_>, limits: Limits) -> String {
         + &limits.list(&Vec::from_iter(
             summary.known.iter().map(|it| it.describe()),
         ))
+}
+
+fn same_cause_as<'a>(overview: &'a Overview<'_>, failure: &Failure) -> Option<&'a String> {
+    overview
+        .files
+        .get(&failure.fingerprint)?
+        .same_cause_as
+        .as_ref()
 }
 
 fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
@@ -57,6 +70,12 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         block("message", &untagged(&failure.message)),
         fingerprint = text(&failure.fingerprint),
     );
+    if let Some(needs) = &files.needs {
+        out += &format!(
+            "<p><strong>{}</strong></p>\n",
+            text(&needs.replace('`', ""))
+        );
+    }
     if let Some(file) = &files.shrunk {
         out += &shrunk_run(file);
     }
@@ -68,10 +87,20 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         .links
         .iter()
         .map(|(label, path)| format!("<a href=\"./{}\">{label}</a>", text(path)));
-    out + &format!(
-        "<p class=\"links\">{}</p></article>\n",
-        String::from_iter(links)
-    )
+    out += &format!("<p class=\"links\">{}</p>", String::from_iter(links));
+    for other in summary
+        .failures
+        .iter()
+        .filter(|other| same_cause_as(overview, other) == Some(&failure.fingerprint))
+    {
+        out += &format!(
+            "<details><summary>Probably the same cause: {} in {}</summary>\n{}</details>",
+            text(&other.fingerprint),
+            count(other.count, "run"),
+            card(overview, other, is_known)
+        );
+    }
+    out + "</article>\n"
 }
 
 /// Names the scenarios in which a failure is most frequent, unless the sweep has only one.
@@ -104,7 +133,7 @@ fn shrunk_run(file: &str) -> String {
         !is_origin && !line.is_empty() && !line.starts_with("format =")
     });
     format!(
-        "<p>The shrunk run:</p>\n{}",
+        "<details><summary>The shrunk run</summary>\n{}</details>\n",
         block("steps", &Vec::from_iter(lines).join("\n"))
     )
 }

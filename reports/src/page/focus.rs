@@ -10,7 +10,8 @@ const CHAIN_MAX: usize = 4;
 /// The maximum number of messages shown for the slot at which progress stopped.
 const STALLED_MESSAGES_MAX: usize = 8;
 /// The maximum time between the violation and a message of the exchange, in nanoseconds. A wider
-/// view has too many arrows to label. The first message of a causal chain is exempt.
+/// view has too many arrows to label. The first message of a causal chain is exempt, and so is the
+/// operation that a wrong result contradicts.
 const REACH_NS: u64 = 250_000_000;
 
 /// The part of a failing run that the report centres and highlights.
@@ -69,7 +70,27 @@ impl Focus {
         if let Some(operation) = returned.filter(|it| is_near(it.call, violation)) {
             focus.include(operation.call);
         }
+        if let Some(witness) = returned.and_then(|failing| last_witness(page, failing)) {
+            focus.add_operation(page, witness);
+        }
         Some(focus)
+    }
+
+    /// Adds the call of `operation`, and its last request and reply.
+    fn add_operation(&mut self, page: &Page, operation: &Operation) {
+        self.include(operation.call);
+        let is_during = |at: &EventPosition| operation.call <= *at && Some(*at) <= operation.ret;
+        for is_request in [true, false] {
+            let own = page
+                .messages
+                .iter()
+                .filter(|it| operation.lane == if is_request { it.from } else { it.to });
+            self.messages.extend(
+                own.filter_map(|it| it.sent)
+                    .rfind(is_during)
+                    .map(|at| at.number),
+            );
+        }
     }
 
     /// Adds the chain of messages that led to `effect`.
@@ -115,6 +136,18 @@ impl Focus {
         self.from = self.from.min(at);
         self.to = self.to.max(at);
     }
+}
+
+/// Returns the last conflicting operation in the window that ended before `failing` did.
+fn last_witness<'a>(page: &'a Page, failing: &Operation) -> Option<&'a Operation> {
+    let guilty = &page.explanation.as_ref()?.guilty;
+    let witnesses = page
+        .operations
+        .iter()
+        .filter(|it| guilty.contains(&it.id) && it.call >= page.window.from);
+    witnesses
+        .filter(|it| it.ret.is_some() && it.ret < failing.ret)
+        .max_by_key(|it| it.ret)
 }
 
 /// Returns the last operation of the longest partial linearization, if the page has it.

@@ -74,7 +74,8 @@ const GROUPS: [Group; 8] = [
         title: "Routine",
         hue: HUES,
         messages: "request,reply,heartbeat|MsgHeartbeat,\
-            heartbeat-reply|MsgHeartbeatResp|MsgHeartbeatResponse,message,sent before the window",
+            heartbeat-reply|MsgHeartbeatResp|MsgHeartbeatResponse,message,sent before the window,\
+            get,put,append-to-key,cas,delete",
         events: "logs,link session established,link session closed,sent-in-no-session",
     },
     Group {

@@ -212,13 +212,14 @@ fn flows(events: &mut Vec<Value>, page: &Page, layout: &Layout, message: &Messag
 fn add_span<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u16) -> &'a str) {
     let replicas: Vec<&str> = span.lanes.iter().map(|it| lane(*it)).collect();
     let replicas = replicas.join(" ");
+    let at = if span.name.is_empty() {
+        String::new()
+    } else {
+        format!(" at {}", span.name)
+    };
     let (tid, category, name) = match span.sort {
-        SpanKind::Leads => (1, "leads", format!("{replicas} leads at {}", span.name)),
-        SpanKind::Campaigns => (
-            1,
-            "campaigns",
-            format!("{replicas} campaigns at {}", span.name),
-        ),
+        SpanKind::Leads => (1, "leads", format!("{replicas} leads{at}")),
+        SpanKind::Campaigns => (1, "campaigns", format!("{replicas} campaigns{at}")),
         SpanKind::Fault => match span.band() {
             Some((subject, value)) => (4, "band", format!("{subject}: {value}")),
             None => (2, "fault", span.name.clone()),

@@ -86,6 +86,7 @@ impl From<Features> for Platform {
         Self {
             has_page_cache: false,
             has_startup: false,
+            hides_ballots: false,
             needs_warm_up: features.needs_warm_up,
             is_boot_costly: true,
             lists_tolerated_faults: true,

@@ -20,6 +20,7 @@ mod notice_line;
 pub mod observer;
 pub mod pretty;
 pub mod replica_summary;
+pub(crate) mod shown_ballot;
 pub mod spacetime;
 pub mod tags;
 pub mod weak_read;

@@ -16,7 +16,6 @@ use synod_reports::aliases::CHECKS;
 use synod_reports::fingerprint::untagged;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
-use synod_scenario::default_suite::SERVER_TRIAL;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::OutputGuard;
@@ -66,7 +65,7 @@ into it:
 Exit status: 1 if a fork failed, 3 if --limit was reached or a fork was inconclusive, 4 if no \
 crash was injected or a check in --only had nothing to check.")]
 pub struct CrashPointsArgs {
-    /// A scenario file or name. With --server, the default stands for servers/no-faults
+    /// A scenario file or name. With --server, the default stands for servers/crash-points
     #[arg(value_name = "SCENARIO", default_value = DEFAULT_SCENARIO)]
     scenario: String,
     /// The seed to run the scenario with
@@ -116,7 +115,9 @@ pub struct CrashPointsArgs {
 #[must_use]
 pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
     let scenario = match &*arguments.scenario {
-        DEFAULT_SCENARIO if synod_adapter::server::installed().is_some() => SERVER_TRIAL,
+        DEFAULT_SCENARIO if synod_adapter::internal::default_platform().uses_server_suite => {
+            "servers/crash-points"
+        }
         named => named,
     };
     let settings = arguments.run.settings(vec![scenario.to_owned()]);

@@ -10,18 +10,20 @@ use serde_json::json;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::trace::event_log::{Line, LogDepth};
 use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
+use synod_reports::line::ResultLine;
 use synod_reports::record::RunRecord;
 use synod_sweep::explain::blame::{Blame, blame};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts, failure_rate, test_entries};
 use synod_sweep::explain::checkpoints::{RerunCheckpoint, failure_rate_by_checkpoint, jumps};
 use synod_sweep::explain::divergence::{Divergence, closest_passing_run};
 use synod_sweep::explain::provenance;
+use synod_sweep::job::JobReport;
 use synod_sweep::shrink::search::round_trip_and_run;
 use synod_sweep::shrink::trial_runner::{TrialRunner, WorkDone};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::exit;
-use crate::failure_summary::filter_for;
+use crate::failure_summary::{cause_sections, filter_for};
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::shrink::USUAL_BUDGET;
@@ -76,6 +78,8 @@ pub struct ExplainArgs {
 struct Explanation {
     record: RunRecord,
     log: Vec<Line>,
+    /// The sections of the failure summary on what led to the failure.
+    events: String,
     blame: Blame,
     /// The re-runs of the unchanged plan, unless the budget ran out.
     baseline: Option<RerunCounts>,
@@ -152,7 +156,13 @@ fn explain(
     };
     let mut details = RunDetails::default();
     let logged = run_in_detail(&recorded, &mut details);
-    let (log, steps) = (logged.tale, logged.steps);
+    let report = JobReport {
+        tale: logged.tale,
+        history: logged.history,
+        ..JobReport::new(0, ResultLine::new(logged.record))
+    };
+    let events = cause_sections(&report, &details.trace);
+    let (log, steps) = (report.tale, logged.steps);
     on_stage("finding the likely source", case.spent.runs);
     let blame = blame(&spec, &record);
     on_stage("removing faults and steps", case.spent.runs);
@@ -178,6 +188,7 @@ fn explain(
         spent: case.spent,
         record,
         log,
+        events,
         blame,
         baseline,
         causes,

@@ -17,12 +17,14 @@ mod features;
 mod io_faults;
 mod lines;
 mod log_events;
+mod lost_write;
 mod named_replicas;
 mod notes;
 mod operation;
 mod rows;
 mod scenario;
 mod server_logs;
+mod stacks;
 mod stall;
 mod steps;
 mod suspects;
@@ -65,6 +67,22 @@ pub(crate) fn failure_summary(
     scenario: Option<Scenario>,
     replay_command: &str,
 ) -> String {
+    summary_parts(report, trace, scenario, replay_command).concat()
+}
+
+/// Returns only the sections of the summary on what led to the failure.
+pub(crate) fn cause_sections(report: &JobReport, trace: &TypedTrace) -> String {
+    let [_, causes, _] = summary_parts(report, trace, None, "");
+    causes
+}
+
+/// Returns the head of the summary, its sections on the causes, and the rest.
+fn summary_parts(
+    report: &JobReport,
+    trace: &TypedTrace,
+    scenario: Option<Scenario>,
+    replay_command: &str,
+) -> [String; 3] {
     let entries = report
         .tale
         .iter()
@@ -80,12 +98,12 @@ pub(crate) fn failure_summary(
         None => &log[..],
     };
     let Some(last) = log.last() else {
-        return String::new();
+        return Default::default();
     };
     // The message lists the writes that matter, and no event of the cluster adds to that.
     if record.check.as_deref().is_some_and(fails_without_cluster) {
         let commands = next_commands(replay_command, &EventFilter::default(), last, true);
-        return section("Next", commands);
+        return [String::new(), String::new(), section("Next", commands)];
     }
     let anomaly = counterexample.as_ref().map(|found| &found.description[..]);
     let is_stall = record.verdict == Verdict::Liveness;
@@ -96,7 +114,7 @@ pub(crate) fn failure_summary(
         for value in &found.values {
             add_new(&mut mentions.values, Some(value.clone()));
         }
-        add_new(&mut mentions.events, found.event);
+        mentions.events.extend(&found.events);
     }
     let suspects = if is_stall {
         Suspects::of_stall(log, mentions)
@@ -116,11 +134,14 @@ pub(crate) fn failure_summary(
     }
     let scenario = scenario.or_else(|| scenario::in_library(&record.scenario));
     out.extend(scenario.as_ref().map(scenario::describe));
+    let head = std::mem::take(&mut out);
     out.push_str(&section(
         &format!("Events that led to the failure{}", suspects.caption()),
         rows::render(log, &causes, suspects.replica.as_deref()),
     ));
     out.push_str(&section("Note", notes::on_events(log, &causes, &suspects)));
+    out.push_str(&lost_write::section_of(log, &suspects));
+    let causes = std::mem::take(&mut out);
     if record.check.as_deref() == Some(EXPECTATION) {
         out.push_str(&section(
             "Faults that did not happen, because their trigger never fired",
@@ -131,15 +152,16 @@ pub(crate) fn failure_summary(
         out.push_str(&stall::activity_section(log, &suspects));
     }
     out.push_str(&io_faults::sections(log, &suspects));
-    if synod_adapter::server::installed().is_some() {
+    if synod_adapter::internal::default_platform().is_unmodifiable {
         out.push_str(&server_logs::section_of(log, suspects.replica.as_deref()));
     }
+    out.push_str(&stacks::sections(&trace.stacks));
     out.push_str(&replicas_section(report, log));
     out.push_str(&section(
         "Next",
         next_commands(replay_command, &suspects.filter(), last, is_whole_log),
     ));
-    out
+    [head, causes, out]
 }
 
 /// Formats the state of each replica at the end of `log`, which is a prefix of the report's log.

@@ -94,6 +94,7 @@ mod track;
 mod triage;
 mod try_scenario;
 mod units;
+mod verify_copies;
 
 use exec::ExecOptions;
 use options::GlobalOptions;

@@ -61,6 +61,9 @@ pub struct ReplayArgs {
     /// at the end of the run
     #[arg(long, env = "SYNOD_EXPORT", value_name = "DIR")]
     export: Option<PathBuf>,
+    /// Copy the run at this many random events, and check that each copy ends with the run's digest
+    #[arg(long, env = "SYNOD_VERIFY_COPIES", value_name = "N", value_parser = crate::units::count::<u64>(1..100_000))]
+    verify_copies: Option<u64>,
     /// The format of standard output
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
@@ -174,6 +177,13 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
         export::write(folder, &spec_for("--export")?, events, &trace.stacks)
             .map_err(CommandError::unwritten(folder))?;
         print_stderr(&format!("Exported to: {}", folder.display()));
+    }
+    if let Some(copies) = arguments.verify_copies {
+        crate::verify_copies::verify(&spec_for("--verify-copies")?, record, copies)?;
+        print_stderr(&format!(
+            "{copies} of {copies} copies ended with digest {}",
+            record.digest
+        ));
     }
     if arguments.debugger.gdb {
         let events = arguments.look.until_stop(&report.tale)?;

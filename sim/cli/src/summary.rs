@@ -17,6 +17,7 @@ use synod_reports::verdict::{Status, SweepVerdict};
 use synod_reports::{github, markdown, text};
 use synod_scenario::library::split_cell;
 use synod_sweep::atomic_file::write_atomically;
+use synod_sweep::internal::{PARTLY_SHRUNK_FILE, duplicates};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{
     HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, failure_folder,
@@ -141,6 +142,7 @@ pub fn print_reproduce_commands(
     let again = replay_commands(info, path);
     let program = &again.program;
     let shrunk = shrunk.iter().map(Option::as_ref).chain(repeat(None));
+    let duplicates = duplicates(path, failures.iter().filter(|it| !info.is_known(it)));
     for (failure, shrunk) in failures.iter().zip(shrunk) {
         if failure.check == EXPECTED_FAILURE || info.is_known(failure) {
             continue;
@@ -150,6 +152,9 @@ pub fn print_reproduce_commands(
             None => again.run(failure),
         };
         print_stderr(&format!("{}:", failure.fingerprint));
+        if let Some(first) = duplicates.get(&failure.fingerprint) {
+            print_stderr(&format!("Probably the same cause as {first}"));
+        }
         print_stderr(&format!("Reproduce with: {program} replay {replay}"));
         let failure_folder = failure_folder(path, &failure.fingerprint);
         let file = failure_folder.join(SHRUNK_FILE);
@@ -168,6 +173,11 @@ pub fn print_reproduce_commands(
             )),
             None => {}
         }
+        let partial = failure_folder.join(PARTLY_SHRUNK_FILE);
+        let replay = match partial.is_file() {
+            true => shell_quote(&partial.to_string_lossy()),
+            false => replay,
+        };
         let pages = [SHRUNK_REPORT_FILE, HTML_REPORT_FILE].map(|name| failure_folder.join(name));
         if let Some(page) = pages.iter().find(|page| page.is_file()) {
             print_stderr(&format!("View: {}", page.display()));

@@ -15,12 +15,15 @@ use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
 use synod_reports::aliases::{CHECKS, KEYS, run_name};
+use synod_reports::fingerprint::untagged;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::table::count;
+use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
+use synod_sweep::internal::JobContext;
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -413,6 +416,11 @@ fn sweep(
             tracing::info!(target: LOG_TARGET, "removed {removed}, the results of an old sweep");
         }
     }
+    JobContext {
+        known: info.known.clone(),
+        folder: Some(path.clone()),
+    }
+    .install();
     let again = replay_commands(&info, &path);
     let interrupted = terminal::interrupt_flag();
     // Workers can be killed, and then the reports are worth waiting for.
@@ -426,6 +434,9 @@ fn sweep(
     let mut audience = TerminalProgress {
         bar: terminal::progress(global, (!endless).then_some(size)),
         lines: arguments.format == Format::Jsonl,
+        global,
+        info: &info,
+        reported: BTreeSet::new(),
     };
     let has_dated_seeds = arguments.profile == Profile::Nightly && arguments.seeds.is_none();
     if has_dated_seeds && arguments.resume.is_none() && !global.quiet {
@@ -538,19 +549,37 @@ fn sweep(
 }
 
 /// Shows the progress of a sweep on the terminal.
-struct TerminalProgress {
+struct TerminalProgress<'a> {
+    global: &'a GlobalOptions,
+    info: &'a RunInfo,
+    /// The fingerprints that were printed.
+    reported: BTreeSet<String>,
     bar: ProgressBar,
     /// Whether to print each result as a line of JSON.
     lines: bool,
 }
 
-impl ProgressListener for TerminalProgress {
+impl ProgressListener for TerminalProgress<'_> {
     fn line(&mut self, line: &ResultLine) {
         if self.lines {
             self.bar.suspend(|| print(&(line.to_json() + "\n")));
         }
         let record = &line.record;
         if record.verdict.is_failure() {
+            let failure = failure_of(record);
+            if !self.info.is_known(&failure) && self.reported.insert(failure.fingerprint.clone()) {
+                let (run, message) = (
+                    run_name(&record.scenario, record.seed),
+                    untagged(&failure.message),
+                );
+                let line = format!(
+                    "found {} in {run}: {:.200}",
+                    failure.fingerprint,
+                    message.lines().next().unwrap_or_default()
+                );
+                terminal::progress_line(self.global, &line);
+                self.bar.println(line);
+            }
             self.bar.suspend(|| {
                 tracing::info!(target: LOG_TARGET,
                     "{}: {} `{}`",

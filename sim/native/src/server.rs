@@ -303,6 +303,9 @@ impl NativeServer for Definition {
     fn platform(&self) -> Platform {
         Platform {
             has_page_cache: true,
+            hides_ballots: (self.file.leader.iter())
+                .flat_map(|leader| leader.campaigns.iter().chain([&leader.leads]))
+                .any(|pattern| pattern.0.captures_len() == 1),
             has_startup: self.file.bootstrap.is_some() || self.file.ready.is_some(),
             ..self.features().into()
         }

@@ -94,3 +94,9 @@ pub fn conflict_warning(suite: &DefaultSuite) -> Option<String> {
         error.problems().first()?.wrong.title
     ))
 }
+
+/// Returns whether `warning` points at a value of `--set`, and not at a line of the file.
+#[must_use]
+pub fn is_about_set_argument(warning: &Warning) -> bool {
+    warning.is_about_set_argument()
+}

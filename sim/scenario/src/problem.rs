@@ -345,6 +345,13 @@ impl Warning {
         Self { source, problem }
     }
 
+    pub(crate) fn is_about_set_argument(&self) -> bool {
+        self.problem
+            .place
+            .iter()
+            .any(|place| self.source.is_in_set_argument(place))
+    }
+
     /// Renders the warning with its source line underlined.
     #[must_use]
     pub fn render(&self, colour: bool) -> String {

@@ -3,8 +3,14 @@
 use std::fs;
 use std::path::Path;
 
+pub use crate::job_context::JobContext;
+pub use crate::page::witnesses::witnesses;
 use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
 pub use crate::shrink::search_threads::SearchThreads;
+pub use crate::shrunk_cause::{duplicates, fault_of_audit};
+
+/// The file beside a reproducer that has the best result so far, while a sweep shrinks it.
+pub const PARTLY_SHRUNK_FILE: &str = "partly-shrunk.toml";
 
 /// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
 /// engine is built in or the folder is from release 0.1.3 or older.

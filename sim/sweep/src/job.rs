@@ -7,6 +7,7 @@ use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::{self, Cause, Rerun};
 use synod_core::run::{Recording, RunDetails, RunSpec};
+use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
@@ -17,12 +18,16 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::build;
 use crate::entry_counts;
+use crate::internal::PARTLY_SHRUNK_FILE;
+use crate::job_context::JobContext;
+use crate::known_logs;
 use crate::lost_run;
 use crate::page::run as page;
 use crate::resource_usage::cpu_time_of_runs;
+use crate::result_folder::failure_folder;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
 use crate::shrink::trial_runner::TargetFailure;
-use crate::shrink_job::{ShrinkResult, shrink_run};
+use crate::shrink_job::{ShrinkResult, shrink_and_save};
 use crate::source::{
     LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
 };
@@ -175,6 +180,20 @@ pub fn execute_in_detail(
             })?;
         }
         spec.plan.branches.extend_from_slice(&outcome.branches);
+        if outcome.record.verdict.is_failure() {
+            let logged = RunSpec {
+                record: Recording::Story,
+                ..spec.clone()
+            };
+            known_logs::refine(
+                &mut outcome.record,
+                &JobContext::current().known,
+                || match outcome.tale[..] {
+                    [] => source.run(&logged).tale,
+                    _ => outcome.tale.clone(),
+                },
+            );
+        }
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
         line.planned =
@@ -213,9 +232,15 @@ pub fn execute_in_detail(
             report.repro = Some(source.pin(&spec.plan, &metadata()));
         }
         Artifacts::Shrunk(budget) => {
+            let fingerprint = fingerprint_of_run(&report.line.record);
+            let progress = JobContext::current()
+                .folder
+                .map(|folder| failure_folder(&folder, &fingerprint).join(PARTLY_SHRUNK_FILE));
             let shrunk = TargetFailure::of(&report.line.record)
                 .ok_or_else(|| "the failure did not recur".to_owned())
-                .and_then(|goal| shrink_run(&spec, &metadata(), goal, budget));
+                .and_then(|goal| {
+                    shrink_and_save(&spec, &metadata(), goal, budget, progress.as_deref())
+                });
             let file = shrunk.as_ref().ok().map(|it| &it.file);
             report.page =
                 file.and_then(|file| page_of_reproducer(source, file, &report.line.record));

@@ -1,7 +1,7 @@
 //! Reads the file of known failures (`--known`).
 //!
 //! Each entry has a fingerprint, a reason, an expiry date and, optionally, the scenarios that it
-//! applies to.
+//! applies to and a pattern for a line of the event log.
 
 use std::fs;
 use std::path::Path;
@@ -26,6 +26,7 @@ struct Entry {
     fingerprint: String,
     #[serde(default)]
     scenarios: Vec<String>,
+    log: Option<String>,
     reason: String,
     until: String,
 }
@@ -39,6 +40,10 @@ enum ParseError {
     Toml(#[from] toml::de::Error),
     #[error("{0}: until = {1:?} is not a date such as \"2030-12-31\"")]
     Date(String, String),
+    #[error("{0}: `log` is no regular expression: {1}")]
+    Log(String, regex_lite::Error),
+    #[error("{0}: `log` needs a whole fingerprint, such as progress-1a2b3c4d")]
+    LogOfCheck(String),
     #[error("{0} has no reason")]
     NoReason(String),
     #[error(
@@ -74,6 +79,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
     for Entry {
         fingerprint,
         scenarios,
+        log,
         reason,
         until,
     } in file.known
@@ -83,6 +89,12 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
         }
         if reason.trim().is_empty() {
             return Err(ParseError::NoReason(fingerprint));
+        }
+        if let Some(Err(error)) = log.as_deref().map(regex_lite::Regex::new) {
+            return Err(ParseError::Log(fingerprint, error));
+        }
+        if log.is_some() && !is_fingerprint(&fingerprint) {
+            return Err(ParseError::LogOfCheck(fingerprint));
         }
         if scenarios.is_empty() && !is_fingerprint(&fingerprint) {
             return Err(ParseError::Fingerprint(fingerprint));
@@ -94,7 +106,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
                  again: {reason}"
             ));
         } else {
-            known.push(KnownFailure {
+            let entry = KnownFailure {
                 fingerprint: CHECKS.stored(&fingerprint).to_owned(),
                 scenarios: scenarios
                     .iter()
@@ -103,6 +115,10 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
                 reason,
                 until,
                 runs: 0,
+            };
+            known.push(match log {
+                Some(pattern) => crate::known_logs::requiring(entry, &pattern),
+                None => entry,
             });
         }
     }

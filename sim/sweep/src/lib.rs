@@ -76,7 +76,9 @@ pub mod injectable_bugs;
 #[doc(hidden)]
 pub mod internal;
 pub mod job;
+mod job_context;
 pub mod known_failures;
+mod known_logs;
 mod lost_run;
 mod markers;
 mod measured_cost;
@@ -103,6 +105,7 @@ pub mod settings;
 pub mod shrink;
 pub mod shrink_failures;
 pub mod shrink_job;
+mod shrunk_cause;
 pub mod source;
 #[doc(hidden)]
 pub mod test_support;

@@ -19,6 +19,7 @@ use crate::result_folder::{
     failure_folder, overview_file,
 };
 use crate::results::results;
+use crate::shrunk_cause::duplicates;
 
 /// Writes the page into the finished result folder `path`, after its failures were shrunk.
 ///
@@ -65,6 +66,12 @@ pub fn write_page(
         .chain(&summary.undecided)
         .map(files)
         .collect();
+    for (fingerprint, first) in duplicates(
+        path,
+        summary.failures.iter().filter(|it| !info.is_known(it)),
+    ) {
+        overview.files.entry(fingerprint).or_default().same_cause_as = Some(first);
+    }
     overview.checks = availability(info);
     let file = overview_file(path);
     write_atomically(&file, overview.html()).map_err(|error| format!("{}: {error}", file.display()))
@@ -78,6 +85,11 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
     };
     let mut files = FailureFiles::default();
     files.shrunk = fs::read_to_string(folder.join(SHRUNK_FILE)).ok();
+    let table = files
+        .shrunk
+        .as_ref()
+        .and_then(|text| text.parse::<toml::Table>().ok());
+    files.needs = table.and_then(|table| Some(table.get("why")?.as_str()?.to_owned()));
     let smallest = relative(SHRUNK_FILE).or_else(|| relative(REPRO_FILE));
     let run = smallest.map_or_else(
         || again.run(failure),

@@ -10,3 +10,4 @@ mod stall;
 #[cfg(test)]
 mod tests;
 mod transition;
+pub(crate) mod witnesses;

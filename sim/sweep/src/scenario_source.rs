@@ -101,6 +101,16 @@ fn warnings_with(
     why_inapplicable: impl Fn(&dyn Subject) -> Option<String>,
 ) -> Vec<Warning> {
     let (scenario, mut warnings) = (&loaded.scenario, loaded.warnings.clone());
+    // Such a scenario has faults for every size of cluster, and the user cannot edit it.
+    if scenario.is_adaptive()
+        && is_built_in(scenario)
+        && settings
+            .set
+            .iter()
+            .any(|it| it.starts_with("cluster.replicas"))
+    {
+        warnings.retain(synod_scenario::internal::is_about_set_argument);
+    }
     let Some(subject) = subject_of(settings, scenario) else {
         return warnings;
     };

@@ -13,6 +13,7 @@ use synod_reports::summary::Failure;
 use synod_reports::tally::failure_of;
 
 use crate::atomic_file::write_atomically;
+use crate::internal::PARTLY_SHRUNK_FILE;
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
@@ -142,6 +143,13 @@ pub fn shrink_failures_with_progress(
             if let Some(Err(error)) = content.map(|content| write_atomically(&path, content)) {
                 unwritten.get_or_insert(failed(error));
             }
+        }
+        if file.is_some() && unwritten.is_none() {
+            let _ = fs::remove_file(
+                folder
+                    .failure_folder(&failure.fingerprint)
+                    .join(PARTLY_SHRUNK_FILE),
+            );
         }
         on_progress(ShrinkProgress::Finished(failure, &smaller));
         outcomes[number] = Some(smaller);

@@ -1,10 +1,14 @@
 //! Sets up the shrinker for one failing run, and runs it as a worker's job.
 
+use std::path::Path;
+
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog;
 use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
+use synod_scenario::plan::Plan;
 
+use crate::atomic_file::write_atomically;
 use crate::scenario_source::repro_section;
 use crate::shrink::repro_file::ReproWriter;
 use crate::shrink::search::{Shrunk, shrink};
@@ -73,13 +77,28 @@ pub fn shrink_run(
     goal: TargetFailure,
     budget: u64,
 ) -> Result<ShrinkResult, String> {
+    shrink_and_save(spec, origin, goal, budget, None)
+}
+
+/// As [`shrink_run`], and writes each improvement to the file `progress`.
+pub(crate) fn shrink_and_save(
+    spec: &RunSpec,
+    origin: &ReproMetadata,
+    goal: TargetFailure,
+    budget: u64,
+    progress: Option<&Path>,
+) -> Result<ShrinkResult, String> {
+    let mut save = |best: &Plan, case: &TrialRunner<'_>| {
+        // An error shows when the final file is written.
+        let _ = progress.map(|path| write_atomically(path, &case.scribe.minimal_file(best).text()));
+    };
     let case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
     let Shrunk {
         file,
         decisions,
         is_done,
         ..
-    } = shrink(case, &spec.plan, &mut |_, _| ())?;
+    } = shrink(case, &spec.plan, &mut save)?;
     Ok(ShrinkResult {
         file,
         decisions,

@@ -22,6 +22,7 @@ use synod_core::watchdog;
 use synod_scenario::plan::run_length;
 
 use crate::job::{DetailedReport, execute_in_detail};
+use crate::job_context::WorkerSetup;
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
 use crate::resource_usage::{own_cpu_time, own_peak_rss};
@@ -128,9 +129,10 @@ pub fn work_from(
         std::thread::spawn(watch_for_hung_step);
     }
     let Ok(first) = lines.recv() else { return 0 };
-    let opened = serde_json::from_str::<Settings>(&first)
+    let opened = serde_json::from_str::<WorkerSetup>(&first)
         .map_err(|error| error.to_string())
-        .and_then(|settings| {
+        .and_then(|WorkerSetup { settings, context }| {
+            context.install();
             memory_limit::limit(run_length::memory_limit(address_space, settings.length));
             Ok((open(&settings)?, settings))
         });

@@ -13,6 +13,7 @@ use synod_core::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
 use crate::github_log::escape_workflow_commands;
+use crate::job_context::{JobContext, WorkerSetup};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit::is_allocation_failure;
 use crate::resource_usage::process_cpu_time;
@@ -159,7 +160,10 @@ impl WorkerProcess {
             shows_printed,
         };
         // If the worker is already dead, the first call of `receive` detects that.
-        let _ = child.write(settings);
+        let _ = child.write(&WorkerSetup {
+            settings: settings.clone(),
+            context: JobContext::current(),
+        });
         Ok(child)
     }
 

@@ -25,6 +25,7 @@ mod run_binary;
 mod scenario_warnings;
 mod schemas;
 mod script_steps;
+mod server_copies;
 mod server_files;
 mod server_operator;
 mod servers;

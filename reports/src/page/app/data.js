@@ -48,7 +48,7 @@ const diagnosis = Object.fromEntries(
 const order = (point) => (point.sort === "happen" ? 2 : point.sort === "call" || point.sort === "return" ? 1 : 0);
 const kindsSeen = [...new Set([0, 1, 2].flatMap((rank) => (
   points.filter((point) => order(point) === rank).map((point) => kindOf(point)))))];
-const quiet = (kind) => kind.startsWith("heartbeat") || kind === "request" || kind === "reply";
+const quiet = (kind) => kind.startsWith("heartbeat") || /^(request|reply|get|put|append-to-key|cas|delete)$/.test(kind);
 
 function kindOf(point) {
   return point.sort === "call" || point.sort === "return" ? "operation" : point.of.kind;

@@ -130,7 +130,7 @@ function drawLanes(pen, width, x) {
     pen.globalAlpha = 1;
     pen.fillStyle = colours.faint;
     const label = plain(span.sort === "leads" || span.sort === "campaigns"
-      ? `${span.sort === "leads" ? "leader" : "candidate"} at ballot ${span.name}` : span.name || "paused");
+      ? `${span.sort === "leads" ? "leader" : "candidate"}${span.name && ` at ballot ${span.name}`}` : span.name || "paused");
     const left = Math.max(from + 4, labelled[span.lanes[0]]);
     if (to - left < pen.measureText(label).width + 4) continue;
     pen.fillText(label, left, y + 11);

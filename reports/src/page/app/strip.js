@@ -27,8 +27,8 @@ function faultRows(width) {
 function spanLabel(span) {
   const who = span.lanes.map(laneName).join(" ");
   switch (span.sort) {
-    case "leads": return `${who} is leader at ballot ${span.name}`;
-    case "campaigns": return `${who} is candidate at ballot ${span.name}`;
+    case "leads": return `${who} is leader${span.name && ` at ballot ${span.name}`}`;
+    case "campaigns": return `${who} is candidate${span.name && ` at ballot ${span.name}`}`;
     case "fault": return span.name;
     case "down": return `${who} ${span.name}`;
     default: return `${who} is paused`;

@@ -31,6 +31,8 @@ pub struct Platform {
     pub has_locks: bool,
     /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
     pub refuses_old_copies: bool,
+    /// Whether the ballots of its leaders and candidates are stand-ins that only order them, and are never shown.
+    pub hides_ballots: bool,
     /// How the operator learns the results of its commands.
     pub operator: OperatorFeedback,
 }

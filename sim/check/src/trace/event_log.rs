@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::internal::default_runner;
 use synod_adapter::process::{FactLevel, Reader, Subject};
 use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
@@ -132,7 +133,7 @@ impl EventLogRecorder {
             next_files: Vec::new(),
             next_sent: None,
             calls: BTreeMap::new(),
-            summaries: ReplicaSummaries::default(),
+            summaries: subject.map(ReplicaSummaries::of).unwrap_or_default(),
             logged_states: BTreeMap::new(),
             uninstrumented: subject.filter(|subject| subject.tells_facts() != FactLevel::All),
             roles: BTreeMap::new(),
@@ -194,7 +195,10 @@ impl EventLogRecorder {
         for (role, (ballot, fact)) in ballots.into_iter().zip(facts).enumerate() {
             if ballot.is_some() && self.roles.entry(node).or_default()[role] != ballot {
                 self.roles.entry(node).or_default()[role] = ballot;
-                let fact = &fact(ballot.unwrap_or_default());
+                let fact = &fact(super::shown_ballot::recorded(
+                    subject,
+                    ballot.unwrap_or_default(),
+                ));
                 let _ = self.on(stamp, &Event::Fact { node, fact });
             }
         }
@@ -364,6 +368,9 @@ impl EventLogRecorder {
             } => {
                 record.files = vec![file.to_string()];
                 let sectors = count(sectors.len() as u64, "sector");
+                let file = default_runner()
+                    .and_then(|runner| runner.real_name(file))
+                    .unwrap_or_else(|| file.to_string());
                 (Wire, format!("{node} persists {sectors} of {file}"))
             }
             Event::NamesSynced { node, names } => {

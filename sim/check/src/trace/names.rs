@@ -282,6 +282,25 @@ impl OperationNames {
             }
         }
     }
+
+    /// Returns the label of a client's request or of a reply, with its operation if that is a built-in one.
+    pub(super) fn arrow_label(&self, from: Endpoint, to: Endpoint, bytes: &[u8]) -> &'static str {
+        let mut record = EventRecord::default();
+        self.decode(from, to, bytes, &mut record);
+        let operation = match record.message {
+            Some(MessageContent::Client(Some(name))) => {
+                Action::KINDS.into_iter().find(|kind| *kind == name)
+            }
+            _ => None,
+        };
+        match (operation, from) {
+            // Engines use `append` for a message between replicas.
+            (Some("append"), _) => "append-to-key",
+            (Some(name), _) => name,
+            (None, Endpoint::Client(_)) => "request",
+            (None, Endpoint::Node(_)) => "reply",
+        }
+    }
 }
 
 fn action_name(call: &Call) -> String {

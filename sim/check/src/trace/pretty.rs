@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Formatter};
 
+use super::shown_ballot::at_ballot;
 use synod_adapter::fact::{BallotPair, Fact, ROUNDS_PER_ERA};
 use synod_port::files::DiskError;
 
@@ -110,8 +111,8 @@ impl fmt::Display for Pretty<&Fact> {
                 Pretty(ballot),
                 unnamed_value(value)
             ),
-            Fact::Campaigned(ballot) => write!(f, "campaigns at ballot {}", Pretty(ballot)),
-            Fact::Led(ballot) => write!(f, "becomes leader at ballot {}", Pretty(ballot)),
+            Fact::Campaigned(ballot) => write!(f, "campaigns{}", at_ballot(ballot)),
+            Fact::Led(ballot) => write!(f, "becomes leader{}", at_ballot(ballot)),
             Fact::SteppedDown(ballot) => write!(f, "steps down from ballot {}", Pretty(ballot)),
             Fact::Chosen { slot, value } => {
                 write!(f, "commits slot {slot}: {}", unnamed_value(value))

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
+use synod_adapter::process::{FactLevel, Subject};
 
 use crate::trace::event::Event;
 use crate::trace::pretty::Pretty;
@@ -89,9 +90,18 @@ pub struct ReplicaSummaries {
     replicas: Vec<ReplicaSummary>,
     /// The configuration that each replica has adopted.
     configurations: BTreeMap<Node, Configuration>,
+    /// Whether a replica without a known role may have any.
+    lacks_role_events: bool,
 }
 
 impl ReplicaSummaries {
+    pub(super) fn of(subject: &dyn Subject) -> Self {
+        Self {
+            lacks_role_events: subject.tells_facts() != FactLevel::All,
+            ..Self::default()
+        }
+    }
+
     /// Applies an event, and returns the replica whose state it may have changed.
     pub fn on(&mut self, event: &Event<'_>) -> Option<Node> {
         let (node, status) = match event {
@@ -149,7 +159,10 @@ impl ReplicaSummaries {
         [
             replica.status.name().to_owned(),
             replica.boot.to_string(),
-            replica.role().unwrap_or_else(|| "follower".to_owned()),
+            replica
+                .role()
+                .or_else(|| (!self.lacks_role_events).then(|| "follower".to_owned()))
+                .unwrap_or_default(),
             promised.unwrap_or_default(),
             accepted.unwrap_or_default(),
             slot(replica.committed),
@@ -192,7 +205,7 @@ impl ReplicaSummary {
             (Role::Leader, false) => "leader",
             (Role::Leader, true) => "last seen as leader",
         };
-        Some(format!("{role} at ballot {}", Pretty(ballot)))
+        Some(format!("{role}{}", super::shown_ballot::at_ballot(ballot)))
     }
 
     fn on_fact(&mut self, fact: &Fact) {

@@ -18,9 +18,11 @@ use synod_port::files::DiskError;
 use crate::trace::bands::{Band, BandRecorder};
 use crate::trace::event::{Event, MessageFate, Stamp};
 use crate::trace::event_record::FaultIdentity;
+use crate::trace::names::OperationNames;
 use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 use crate::trace::replica_summary::ReplicaSummaries;
+use crate::trace::shown_ballot::recorded;
 
 /// The number of rows in a full chunk.
 const CHUNK_ROWS: usize = 4_096;
@@ -125,6 +127,7 @@ pub struct SpacetimeRecorder {
     /// The fault of each fault row, by event number.
     faults: BTreeMap<u64, Arc<FaultIdentity>>,
     bands: BandRecorder,
+    names: OperationNames,
     last: Stamp,
 }
 
@@ -148,11 +151,12 @@ impl SpacetimeRecorder {
             lasting: Vec::new(),
             forgotten: 0,
             forgotten_calls: 0,
-            summaries: ReplicaSummaries::default(),
+            summaries: ReplicaSummaries::of(subject),
             arriving: None,
             in_flight: BTreeSet::new(),
             inferred_ballots: BTreeMap::new(),
             faults: BTreeMap::new(),
+            names: OperationNames::new(Some(subject)),
             bands: BandRecorder::new(replicas),
             last: Stamp::default(),
         }
@@ -256,9 +260,8 @@ impl SpacetimeRecorder {
         };
         let kind = described.as_ref().map_or_else(
             || match (from, to) {
-                (Endpoint::Client(_), _) => "request",
-                (_, Endpoint::Client(_)) => "reply",
-                _ => "message",
+                (Endpoint::Node(_), Endpoint::Node(_)) => "message",
+                _ => self.names.arrow_label(from, to, bytes),
             },
             |message| message.kind,
         );
@@ -286,12 +289,15 @@ impl SpacetimeRecorder {
         if let Some(ballot) = self.subject.leads(node, bytes)
             && self.inferred_ballots.insert((node, true), ballot) != Some(ballot)
         {
-            self.push(stamp, RowKind::Leads(node, ballot));
+            self.push(stamp, RowKind::Leads(node, recorded(self.subject, ballot)));
         }
         if let Some(ballot) = self.subject.campaigns(node, bytes)
             && self.inferred_ballots.insert((node, false), ballot) != Some(ballot)
         {
-            self.push(stamp, RowKind::Campaigns(node, ballot));
+            self.push(
+                stamp,
+                RowKind::Campaigns(node, recorded(self.subject, ballot)),
+            );
         }
     }
 }
@@ -359,6 +365,9 @@ impl Observer for SpacetimeRecorder {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         self.last = stamp;
         self.bands.advance(stamp);
+        if matches!(event, Event::Invoked { .. }) {
+            self.names.on(event);
+        }
         let what = match event {
             Event::Sent { from, to, bytes } => {
                 self.sent(stamp, *from, *to, bytes);

@@ -9,6 +9,7 @@ use synod_reports::table::{count, grouped};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts};
 use synod_sweep::explain::checkpoints::{RERUNS, RerunCheckpoint, jumps};
 use synod_sweep::explain::provenance;
+use synod_sweep::internal::fault_of_audit;
 
 use super::{Explanation, JUMPS_MAX, events_between, is_audit_failure};
 use crate::failure_summary::section;
@@ -31,12 +32,22 @@ pub(super) fn render(explanation: &Explanation) -> String {
     );
     let source = format!("The likely source is {}", blame.who.description());
     out.push_str(&section(&source, &blame.why));
-    out.push_str(&section(
-        "Faults and steps that the failure needs",
-        needed_entries(&explanation.causes, explanation.baseline),
-    ));
+    let mut needed = Vec::from_iter(
+        record
+            .check
+            .as_deref()
+            .and_then(fault_of_audit)
+            .map(str::to_owned),
+    );
+    if needed.is_empty() || !explanation.causes.is_empty() {
+        needed.extend(needed_entries(&explanation.causes, explanation.baseline));
+    }
+    out.push_str(&section("Faults and steps that the failure needs", needed));
     out.push_str(&section("Dependence on chance", chance(explanation)));
     out.push_str(&closest_passing_run(explanation));
+    if explanation.slots.is_empty() {
+        out.push_str(&explanation.events);
+    }
     for slot in &explanation.slots {
         let lines = provenance::of_slot(&explanation.log, *slot);
         let heading = match lines.len() {

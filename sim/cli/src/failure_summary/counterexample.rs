@@ -5,6 +5,7 @@ use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::explanation::text::Summary;
 use synod_linearizability::history::recorded::RecordedOperation;
+use synod_sweep::internal::witnesses;
 use synod_sweep::job::JobReport;
 use synod_sweep::page::run::{counterexample_for, parse_history};
 
@@ -18,8 +19,8 @@ pub(super) struct Counterexample {
     pub(super) description: String,
     /// The workload values in the description.
     pub(super) values: Vec<String>,
-    /// The number of the event in the description.
-    pub(super) event: Option<u64>,
+    /// The completions of the operations that the violation depends on, by event number.
+    pub(super) events: Vec<u64>,
 }
 
 impl Counterexample {
@@ -59,11 +60,17 @@ impl Counterexample {
             let (_, bytes) = history.values.get(value)?;
             Some(value_label(str::from_utf8(bytes).ok()?)?.to_owned())
         };
+        let witnesses = witnesses(&history, &explanation).into_iter();
+        let completions = witnesses.map(|index| history.operations[index as usize].ret);
         Some(Self {
             position: position_of(operation, operation.ret)?,
             description: summary.text,
             values: summary.values.into_iter().filter_map(label).collect(),
-            event: summary.earlier_completion,
+            events: summary
+                .earlier_completion
+                .into_iter()
+                .chain(completions)
+                .collect(),
         })
     }
 }

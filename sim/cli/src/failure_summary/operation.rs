@@ -1,7 +1,7 @@
 //! Finds the events of one client operation in the event log.
 
-use synod_check::trace::event_record::EventKind;
 use synod_check::trace::event_record::EventKind::Delivery;
+use synod_check::trace::event_record::{EventKind, MessageContent};
 
 use super::lines::{Entry, positions};
 
@@ -73,6 +73,12 @@ impl Operation {
     /// Returns the replica that replied.
     pub(super) fn server<'a>(&self, log: &'a [Entry]) -> Option<&'a str> {
         log[self.reply?].actor()
+    }
+
+    /// Returns the positions of the request's arrival and of the reply, if that acknowledges a write.
+    pub(super) fn acknowledged_write(&self, log: &[Entry]) -> Option<(usize, usize)> {
+        let is_write = matches!(&log[self.reply?].event.message, Some(MessageContent::Client(Some(name))) if name != "get");
+        self.request.zip(self.reply).filter(|_| is_write)
     }
 
     /// Returns the position of the reply.

@@ -14,7 +14,7 @@ use crate::event_filter::EventFilter;
 /// The maximum number of slots that are followed through the event log.
 const SLOTS_MAX: usize = 2;
 /// The maximum number of client operations that are followed through the event log.
-const OPERATIONS_MAX: usize = 3;
+const OPERATIONS_MAX: usize = 5;
 
 /// The kinds of failure that are about what one replica has made durable.
 const DURABILITY_KINDS: [&str; 6] = [
@@ -221,7 +221,9 @@ impl Suspects {
 
         let mut operations = Vec::from_iter(failed_operation);
         for event in &mentions.events {
-            let end = log.iter().rposition(|line| line.number == *event);
+            let end = log
+                .iter()
+                .rposition(|line| line.number == *event && line.client().is_some());
             add_new(
                 &mut operations,
                 end.and_then(|end| Operation::ending_at(log, end)),

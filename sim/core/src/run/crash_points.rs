@@ -80,6 +80,27 @@ struct CrashSearch<'a> {
     on_progress: &'a mut dyn FnMut(&CrashSearchReport),
 }
 
+/// The steps that a pass injects crashes into. Where forks are slow, the acknowledgements come first, because
+/// a boot has hundreds of crash points at which no write can be lost.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Steps {
+    All,
+    Acknowledgements,
+    Others,
+}
+
+impl Steps {
+    /// `run` is the state after the step.
+    fn includes(self, stepped: &StepSummary, run: &Run<RunChecker>) -> bool {
+        let replies = stepped
+            .asked
+            .iter()
+            .any(|it| matches!(it, OutputSummary::Reply(..)));
+        self == Self::All
+            || (self == Self::Acknowledgements) == (replies && !run.world.sent().is_empty())
+    }
+}
+
 /// One occurrence of a window on a replica, from event `first` to event `last` inclusive.
 #[derive(Clone, Copy, Debug)]
 struct WindowInterval {
@@ -100,7 +121,12 @@ impl CrashSearch<'_> {
         if base.record.verdict.is_failure() {
             return self.record_failure(Vec::new(), base);
         }
-        self.run_pass();
+        if self.subject.declared_platform().is_boot_costly {
+            self.run_pass(Steps::Acknowledgements);
+            self.run_pass(Steps::Others);
+        } else {
+            self.run_pass(Steps::All);
+        }
         let mut walked = BTreeSet::new();
         // If a pass uses exactly the last fork, the next pass counts the crashes that remain.
         while self.report.left_out == 0 && !self.has_found_enough() {
@@ -113,7 +139,7 @@ impl CrashSearch<'_> {
             walked.insert(next.clone());
             self.spec.plan.strikes = next;
             self.target_intervals = Some(self.uncovered_intervals());
-            self.run_pass();
+            self.run_pass(Steps::All);
         }
     }
 
@@ -154,8 +180,8 @@ impl CrashSearch<'_> {
     }
 
     /// Makes one pass over the fault phase, injecting crashes after the plan's last crash.
-    fn run_pass(&mut self) {
-        self.report.walked += 1;
+    fn run_pass(&mut self, steps: Steps) {
+        self.report.walked += u64::from(steps != Steps::Others);
         let first = self
             .spec
             .plan
@@ -177,10 +203,14 @@ impl CrashSearch<'_> {
                 && run.phase == Phase::Chaos
                 && event >= first
                 && self.is_targeted(stepped.node, event)
+                && steps.includes(&stepped, &run)
             {
                 self.crash_in_step(&copy, &stepped, (&mut before, changes), &mut pending);
             }
-            for (node, window) in ended {
+            for (node, window) in ended
+                .into_iter()
+                .filter(|_| steps != Steps::Acknowledgements)
+            {
                 let key = (node, window.class, window.from, window.to.is_some());
                 let blows = pending.remove(&key).unwrap_or_default();
                 if self

@@ -11,6 +11,7 @@ use std::fmt;
 
 use synod_adapter::fact::value_hash;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::default_runner;
 use synod_adapter::process::Output;
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_port::files::{DiskOp, FileName, OpId};
@@ -26,6 +27,15 @@ pub enum FileClass {
 
 impl FileClass {
     fn of(name: FileName) -> Self {
+        if let Some(real) = default_runner().and_then(|runner| runner.real_name(name)) {
+            // The name on the disk has a hash, and a number can be anywhere in the real one.
+            let words = real
+                .split_inclusive(['-', '.', '_'])
+                .filter(|word| !word.contains(char::is_numeric));
+            return Self::Files(
+                FileName::new(&format!("{:.23}", String::from_iter(words))).unwrap_or(name),
+            );
+        }
         let stem = name
             .as_str()
             .trim_end_matches(|digit: char| digit.is_ascii_digit());

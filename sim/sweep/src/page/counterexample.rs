@@ -12,12 +12,11 @@ const ORDER_MAX: usize = 2_000;
 #[must_use]
 pub fn explanation(history: &RecordedHistory, why: &explanation::Explanation) -> Explanation {
     let left_out = why.linearized.len().saturating_sub(ORDER_MAX);
-    let found = why.contradiction.as_ref();
     Explanation {
         operation: why.operation,
         order: why.linearized[left_out..].to_vec(),
         order_left_out: left_out as u64,
-        guilty: found.map(|found| found.operations()).unwrap_or_default(),
+        guilty: super::witnesses::witnesses(history, why),
         text: text::explanation(history, why),
     }
 }

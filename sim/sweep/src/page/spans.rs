@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_check::internal::shown_ballot;
 use synod_check::trace::event_record::FaultIdentity;
-use synod_check::trace::pretty::Pretty;
 use synod_check::trace::spacetime::{Row, RowKind};
 use synod_reports::page::model::{EventPosition, Span, SpanKind};
 
@@ -52,7 +52,7 @@ impl Spans {
                     self.give_up(at, other);
                 }
                 self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
-                let name = Pretty(*ballot).to_string();
+                let name = shown_ballot(*ballot).unwrap_or_default();
                 self.begin(SpanKind::Leads, name, at, lane(node));
             }
             RowKind::Fact(node, Fact::Promised(ballot))
@@ -63,7 +63,7 @@ impl Spans {
             RowKind::Campaigns(node, ballot) => {
                 self.campaigns.insert(*node, *ballot);
                 self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
-                let name = Pretty(*ballot).to_string();
+                let name = shown_ballot(*ballot).unwrap_or_default();
                 self.begin(SpanKind::Campaigns, name, at, lane(node));
             }
             RowKind::Fact(node, Fact::SteppedDown(_)) => {

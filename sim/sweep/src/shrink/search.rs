@@ -4,8 +4,6 @@
 //! replicas. They then restore default settings, simplify faults and round amounts. Each pass takes
 //! its first candidate that still fails, and never enlarges the aspect of the plan that it reduces.
 
-use std::collections::BTreeMap;
-
 use synod_adapter::time::Instant;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::log_capture::LOG_TARGET;
@@ -73,7 +71,12 @@ pub fn shrink(
     let ShrinkSearch {
         case, best, record, ..
     } = search;
-    let why = why(plan, &best, case.unhealed_replicas(&best, &record));
+    let why = why(
+        plan,
+        &best,
+        &case.goal.check,
+        case.unhealed_replicas(&best, &record),
+    );
     let scribe = case.scribe.with_outcome(&record);
     let file = scribe
         .titled(&brief, &best, &title(plan, &record), &why)
@@ -142,23 +145,8 @@ fn title(from: &Plan, record: &RunRecord) -> String {
 }
 
 /// Returns the reproducer's `why`, which lists the remaining faults.
-fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
-    let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
-    for fault in plan.faults() {
-        *kinds.entry(fault.kind()).or_default() += 1;
-    }
-    let named: Vec<String> = kinds
-        .iter()
-        .map(|(kind, times)| match times {
-            1 => (*kind).to_owned(),
-            times => format!("{times} x {kind}"),
-        })
-        .collect();
-    let mut why = match plan.faults().count() {
-        0 => "No fault is needed".to_owned(),
-        1 => format!("One fault is enough: {}", named.join("")),
-        several => format!("{several} faults are enough: {}", named.join(", ")),
-    };
+fn why(from: &Plan, plan: &Plan, check: &str, left_out: Option<String>) -> String {
+    let mut why = crate::shrunk_cause::describe(plan, check);
     if let Some(left_out) = left_out {
         why.push_str(&format!("; the heal leaves {left_out}"));
     }

@@ -96,7 +96,7 @@ fn expected(message: &str) -> &str {
 
 /// Extracts the check that an audit's message names in parentheses. A message about missing
 /// replies names none.
-fn check_inside(message: &str) -> Option<&str> {
+pub(crate) fn check_inside(message: &str) -> Option<&str> {
     let (before, _) = message.split_once("): ")?;
     before.rsplit_once('(').map(|(_, check)| check)
 }

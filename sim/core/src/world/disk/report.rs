@@ -3,7 +3,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use super::sector::SECTOR;
 use smallvec::SmallVec;
+use synod_adapter::internal::default_runner;
 use synod_port::files::{DiskError, DiskOk, FileName};
 use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 
@@ -157,7 +159,10 @@ impl Display for DisplayLost<'_> {
                 f.write_str("; ")?;
             }
             let is_word = group[0].part.as_word().is_some();
+            // A program with names of its own also knows no sectors.
+            let real_name = default_runner().and_then(|runner| runner.real_name(group[0].file));
             let (mut before, separator) = match group {
+                [first, ..] if is_sector(first) && real_name.is_some() => ("bytes ", ", "),
                 [_] if is_word => ("word ", ""),
                 _ if is_word => ("words ", ", "),
                 [only] if is_sector(only) => ("sector ", ""),
@@ -165,7 +170,14 @@ impl Display for DisplayLost<'_> {
                 _ => ("the ", " and "),
             };
             for run in group.chunk_by(follows) {
-                f.write_str(before)?;
+                f.write_str(std::mem::replace(&mut before, separator))?;
+                if let (UnsyncedPart::Sector(first) | UnsyncedPart::Landing(first), Some(_)) =
+                    (run[0].part, &real_name)
+                {
+                    let start = first as usize * SECTOR;
+                    write!(f, "{start}..{}", start + run.len() * SECTOR)?;
+                    continue;
+                }
                 match run[0].part {
                     UnsyncedPart::Create => f.write_str("creation")?,
                     UnsyncedPart::Rename => f.write_str("renaming")?,
@@ -175,9 +187,12 @@ impl Display for DisplayLost<'_> {
                 if let [_, .., last] = run {
                     write!(f, "-{}", last.part)?;
                 }
-                before = separator;
             }
-            write!(f, " of {}", group[0].file)?;
+            write!(
+                f,
+                " of {}",
+                real_name.unwrap_or_else(|| group[0].file.to_string())
+            )?;
         }
         Ok(())
     }

@@ -1,0 +1,66 @@
+//! Relates an acknowledged write to what its replica had synced, if that replica crashed before the wrong result.
+
+use synod_check::trace::event_record::EventKind::{Damage, DirectorySync, DiskError, FileSync};
+
+use super::lines::{Entry, last, positions};
+use super::operation::Operation;
+use super::rows::shortened;
+use super::section;
+use super::suspects::Suspects;
+
+const DISK_ROWS: usize = 4;
+
+pub(super) fn section_of(log: &[Entry], suspects: &Suspects) -> String {
+    let earlier = suspects
+        .operations
+        .iter()
+        .skip(1)
+        .filter(|_| suspects.is_about_result);
+    let rows = earlier
+        .filter_map(|operation| Some((operation.reply(), rows_of(log, operation)?)))
+        .max();
+    section(
+        "The disk at the acknowledgement",
+        rows.unwrap_or_default().1,
+    )
+}
+
+fn rows_of(log: &[Entry], operation: &Operation) -> Option<Vec<String>> {
+    let (request, reply) = operation.acknowledged_write(log)?;
+    let replica = log[reply].actor()?;
+    let crash = positions(log, reply, |line| line.is_stop_of(replica)).next()?;
+    let on_disk = |line: &Entry| line.is_step_of(replica, &[FileSync, DirectorySync, DiskError]);
+    let row = |position: usize| {
+        format!(
+            "  #{} {}",
+            log[position].number,
+            shortened(&log[position].text)
+        )
+    };
+    let before = last(DISK_ROWS, positions(&log[..reply], request, on_disk));
+    let mut rows = vec![format!(
+        "{replica} received the write at #{} and acknowledged it at #{}{}",
+        log[request].number,
+        log[reply].number,
+        if before.is_empty() {
+            ". No fsync made any data durable in between."
+        } else {
+            ", after:"
+        }
+    )];
+    rows.extend(before.into_iter().map(row));
+    let losses = positions(log, crash, |line| line.is(Damage) && line.involves(replica));
+    let losses = Vec::from_iter(
+        losses
+            .take_while(|loss| log[*loss].time == log[crash].time)
+            .take(DISK_ROWS),
+    );
+    if !losses.is_empty() {
+        rows.push(format!(
+            "At its crash (#{}), this was still not durable:",
+            log[crash].number
+        ));
+        rows.extend(losses.into_iter().map(row));
+    }
+    Some(rows)
+}

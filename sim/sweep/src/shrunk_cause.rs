@@ -1,0 +1,187 @@
+//! Says what a shrunk failure needs, and finds the fingerprints that have one cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::verdict::linearizability::LINEARIZABILITY;
+use synod_reports::fingerprint::{normalise, untagged};
+use synod_reports::record::{RunRecord, Verdict};
+use synod_reports::summary::Failure;
+use synod_reports::table::count;
+use synod_scenario::plan::Plan;
+
+use crate::rerecord::spec_of_reproducer;
+use crate::result_folder::{SHRUNK_FILE, failure_folder};
+use crate::shrink::trial_runner::check_inside;
+
+/// The faults that count as one cause, because a shrunk run may keep any of them.
+const CRASHES: [&str; 3] = ["power-loss", "kill", "reboot"];
+/// The starts of the reason of a halt that ends in the program's fatal line.
+const EXITS: [&str; 2] = ["the server exited with ", "the server died of "];
+
+/// Describes the fault that `check` injects itself, if it is an audit.
+#[must_use]
+pub fn fault_of_audit(check: &str) -> Option<&'static str> {
+    match check {
+        LAST_QUORUM_AUDIT => Some("the audit's power loss on all replicas"),
+        FENCING_AUDIT => Some("the audit's isolation of a candidate"),
+        _ => None,
+    }
+}
+
+/// Lists the faults of a run of `plan` that fails `check`.
+fn faults_of(plan: &Plan, check: &str) -> Vec<String> {
+    let mut kinds = BTreeMap::<&str, u64>::new();
+    plan.faults()
+        .for_each(|fault| *kinds.entry(fault.kind()).or_default() += 1);
+    let mut faults = Vec::from_iter(
+        kinds
+            .iter()
+            .map(|(kind, times)| count(*times, &format!("`{kind}` fault"))),
+    );
+    for (number, what) in [
+        (plan.strikes.len(), "crash point"),
+        (plan.overrides.len(), "pinned decision"),
+    ] {
+        faults.extend((number > 0).then(|| count(number as u64, what)));
+    }
+    let network = &plan.network;
+    for (rate, what) in [
+        (network.loss, "lost"),
+        (network.duplicate, "duplicated"),
+        (network.corrupt, "corrupted"),
+    ] {
+        faults.extend((rate > 0).then(|| format!("randomly {what} messages")));
+    }
+    faults.extend(fault_of_audit(check).map(str::to_owned));
+    faults
+}
+
+/// Returns one sentence, without its full stop, on what a run of `plan` needs to fail `check`.
+pub(crate) fn describe(plan: &Plan, check: &str) -> String {
+    let faults = match &faults_of(plan, check)[..] {
+        [] => "no injected fault".to_owned(),
+        [only] => only.clone(),
+        [others @ .., last] => format!("{} and {last}", others.join(", ")),
+    };
+    format!(
+        "With {} and {}, the failure needs {faults}",
+        count(plan.cluster.replicas.into(), "replica"),
+        count(plan.workload.operations.into(), "random operation"),
+    )
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Cause {
+    FatalLine(String),
+    /// A wrong result, with the size of the cluster and the kinds of fault in the shrunk run.
+    WrongResult(u8, BTreeSet<&'static str>),
+}
+
+fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
+    let message = untagged(&failure.message);
+    if let Some(start) = EXITS.iter().find_map(|exit| message.find(exit)) {
+        return Some(Cause::FatalLine(normalise(&message[start..])));
+    }
+    let is_audit = failure.check == LAST_QUORUM_AUDIT;
+    if failure.check != LINEARIZABILITY
+        && !(is_audit && check_inside(&message) == Some(LINEARIZABILITY))
+    {
+        return None;
+    }
+    let text =
+        fs::read_to_string(failure_folder(folder, &failure.fingerprint).join(SHRUNK_FILE)).ok()?;
+    let plan = spec_of_reproducer(
+        &text,
+        &RunRecord::blank(&failure.scenario, failure.seed, Verdict::Safety),
+    )?
+    .plan;
+    let kinds = plan.faults().map(|fault| fault.kind()).map(|kind| {
+        if CRASHES.contains(&kind) {
+            CRASHES[0]
+        } else {
+            kind
+        }
+    });
+    Some(Cause::WrongResult(
+        plan.cluster.replicas,
+        kinds.chain(is_audit.then_some(CRASHES[0])).collect(),
+    ))
+}
+
+/// Maps the fingerprint of each failure in the result `folder` to the first one with the same cause, unless that is
+/// its own.
+pub fn duplicates<'a>(
+    folder: &Path,
+    failures: impl Iterator<Item = &'a Failure>,
+) -> BTreeMap<String, String> {
+    let mut firsts = BTreeMap::new();
+    failures
+        .filter_map(|failure| {
+            let first = *firsts
+                .entry(cause_of(folder, failure)?)
+                .or_insert(&failure.fingerprint);
+            (*first != failure.fingerprint).then(|| (failure.fingerprint.clone(), first.clone()))
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use synod_reports::tally::failure_of;
+
+    use super::*;
+
+    #[test]
+    fn failures_are_grouped_by_their_fatal_line_or_their_shrunk_faults() {
+        let folder = tempfile::tempdir().unwrap();
+        let failures = [
+            (
+                LAST_QUORUM_AUDIT,
+                "a wrong result (linearizability): stale",
+                "",
+            ),
+            (LINEARIZABILITY, "stale", "[[step]]\nreboot = 'r1'"),
+            (
+                LINEARIZABILITY,
+                "never written",
+                "[[step]]\nhold = '1s'\npause = 'r1'",
+            ),
+            (
+                "unexplained-halt",
+                "r1 halted: the server died of SIGABRT: index 7",
+                "",
+            ),
+            (
+                LAST_QUORUM_AUDIT,
+                "at r2, the server died of SIGABRT: index 9",
+                "",
+            ),
+            (
+                "unexplained-halt",
+                "r1 halted: the server died of SIGABRT: no file",
+                "",
+            ),
+        ]
+        .map(|(check, message, steps)| {
+            let mut record = RunRecord::blank("s", 0, Verdict::Safety);
+            (record.check, record.message) = (Some(check.into()), Some(message.into()));
+            let failure = failure_of(&record);
+            let own = failure_folder(folder.path(), &failure.fingerprint);
+            fs::create_dir_all(&own).unwrap();
+            fs::write(
+                own.join(SHRUNK_FILE),
+                format!("format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n{steps}"),
+            )
+            .unwrap();
+            failure
+        });
+        let name = |index: usize| failures[index].fingerprint.clone();
+        assert_eq!(
+            duplicates(folder.path(), failures.iter()),
+            [(name(1), name(0)), (name(4), name(3))].into()
+        );
+    }
+}
