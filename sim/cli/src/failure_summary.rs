@@ -140,7 +140,10 @@ fn summary_parts(
         rows::render(log, &causes, suspects.replica.as_deref()),
     ));
     out.push_str(&section("Note", notes::on_events(log, &causes, &suspects)));
-    out.push_str(&lost_write::section_of(log, &suspects));
+    let observed = counterexample
+        .as_ref()
+        .and_then(|found| found.observed.as_ref());
+    out.push_str(&lost_write::section_of(log, &suspects, observed));
     let causes = std::mem::take(&mut out);
     if record.check.as_deref() == Some(EXPECTATION) {
         out.push_str(&section(

@@ -119,6 +119,13 @@ pub struct EventLogRecorder {
     roles: BTreeMap<Node, [Option<BallotPair>; 2]>,
 }
 
+/// Returns the engine's own name for `file`.
+fn shown_name(file: synod_adapter::FileName) -> String {
+    default_runner()
+        .and_then(|runner| runner.real_name(file))
+        .unwrap_or_else(|| file.to_string())
+}
+
 impl EventLogRecorder {
     /// Creates an empty event log. Without a `subject`, messages are shown only by their length.
     #[must_use]
@@ -368,14 +375,12 @@ impl EventLogRecorder {
             } => {
                 record.files = vec![file.to_string()];
                 let sectors = count(sectors.len() as u64, "sector");
-                let file = default_runner()
-                    .and_then(|runner| runner.real_name(file))
-                    .unwrap_or_else(|| file.to_string());
+                let file = shown_name(file);
                 (Wire, format!("{node} persists {sectors} of {file}"))
             }
             Event::NamesSynced { node, names } => {
                 record.files = names.iter().map(ToString::to_string).collect();
-                let names = record.files.join(" ");
+                let names = Vec::from_iter(names.iter().copied().map(shown_name)).join(" ");
                 (Wire, format!("{node} persists its directory: {names}"))
             }
         }

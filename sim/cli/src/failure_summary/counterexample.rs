@@ -4,7 +4,7 @@ use synod_check::reason::Involved;
 use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::explanation::text::Summary;
-use synod_linearizability::history::recorded::RecordedOperation;
+use synod_linearizability::history::recorded::{Outcome, RecordedOperation};
 use synod_sweep::internal::witnesses;
 use synod_sweep::job::JobReport;
 use synod_sweep::page::run::{counterexample_for, parse_history};
@@ -17,9 +17,11 @@ pub(super) struct Counterexample {
     pub(super) position: usize,
     /// The anomaly in one sentence, such as `c3 saw p0.1, after p1.2 was acknowledged at #4`.
     pub(super) description: String,
+    /// The workload value in the result of the operation.
+    pub(super) observed: Option<String>,
     /// The workload values in the description.
     pub(super) values: Vec<String>,
-    /// The completions of the operations that the violation depends on, by event number.
+    /// The number of an event of each operation that the violation depends on.
     pub(super) events: Vec<u64>,
 }
 
@@ -60,16 +62,37 @@ impl Counterexample {
             let (_, bytes) = history.values.get(value)?;
             Some(value_label(str::from_utf8(bytes).ok()?)?.to_owned())
         };
-        let witnesses = witnesses(&history, &explanation).into_iter();
-        let completions = witnesses.map(|index| history.operations[index as usize].ret);
+        let witnesses = Vec::from_iter(
+            witnesses(&history, &explanation)
+                .iter()
+                .map(|index| &history.operations[*index as usize]),
+        );
+        let earlier = witnesses
+            .iter()
+            .filter(|witness| witness.ret < operation.call);
+        let description = match earlier
+            .filter_map(|witness| position_of(witness, witness.ret))
+            .max()
+        {
+            Some(last) if explanation.contradiction.is_none() => format!(
+                "{} after #{} {}",
+                summary.text, log[last].number, log[last].text
+            ),
+            _ => summary.text,
+        };
+        let invocations = witnesses.iter().map(|witness| witness.call);
         Some(Self {
             position: position_of(operation, operation.ret)?,
-            description: summary.text,
+            description,
+            observed: match operation.outcome {
+                Outcome::Ok(value) | Outcome::Saw(value) => label(value),
+                _ => None,
+            },
             values: summary.values.into_iter().filter_map(label).collect(),
             events: summary
                 .earlier_completion
                 .into_iter()
-                .chain(completions)
+                .chain(invocations)
                 .collect(),
         })
     }

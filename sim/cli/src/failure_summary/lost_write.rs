@@ -1,8 +1,8 @@
-//! Relates an acknowledged write to what its replica had synced, if that replica crashed before the wrong result.
+//! Relates an acknowledged write to what its replica had synced, if all replicas crashed before the wrong result.
 
 use synod_check::trace::event_record::EventKind::{Damage, DirectorySync, DiskError, FileSync};
 
-use super::lines::{Entry, last, positions};
+use super::lines::{Entry, final_states, last, positions};
 use super::operation::Operation;
 use super::rows::shortened;
 use super::section;
@@ -10,14 +10,15 @@ use super::suspects::Suspects;
 
 const DISK_ROWS: usize = 4;
 
-pub(super) fn section_of(log: &[Entry], suspects: &Suspects) -> String {
+/// `observed` is the value in the wrong result.
+pub(super) fn section_of(log: &[Entry], suspects: &Suspects, observed: Option<&String>) -> String {
     let earlier = suspects
         .operations
         .iter()
         .skip(1)
         .filter(|_| suspects.is_about_result);
     let rows = earlier
-        .filter_map(|operation| Some((operation.reply(), rows_of(log, operation)?)))
+        .filter_map(|operation| Some((operation.reply(), rows_of(log, operation, observed)?)))
         .max();
     section(
         "The disk at the acknowledgement",
@@ -25,9 +26,17 @@ pub(super) fn section_of(log: &[Entry], suspects: &Suspects) -> String {
     )
 }
 
-fn rows_of(log: &[Entry], operation: &Operation) -> Option<Vec<String>> {
+fn rows_of(log: &[Entry], operation: &Operation, observed: Option<&String>) -> Option<Vec<String>> {
     let (request, reply) = operation.acknowledged_write(log)?;
     let replica = log[reply].actor()?;
+    // The write is not lost if the wrong result has its value, or if a replica still has its memory.
+    let value = log[operation.events().next()?].event.values.last();
+    let has_crashed = |node: &&str| log[reply..].iter().any(|line| line.is_stop_of(node));
+    if value.is_some_and(|value| Some(value) == observed)
+        || !final_states(log).keys().all(has_crashed)
+    {
+        return None;
+    }
     let crash = positions(log, reply, |line| line.is_stop_of(replica)).next()?;
     let on_disk = |line: &Entry| line.is_step_of(replica, &[FileSync, DirectorySync, DiskError]);
     let row = |position: usize| {

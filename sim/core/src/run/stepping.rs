@@ -67,6 +67,15 @@ impl<'a> SteppedRun<'a> {
         self.run.world.operating_system(node)
     }
 
+    /// Runs up to the heal. The record is a pass if nothing has failed by then.
+    #[must_use]
+    pub fn finish_fault_phase(mut self) -> RunRecord {
+        while self.run.phase == Phase::Chaos && self.step() {}
+        self.run
+            .into_outcome(self.spec, &mut TypedTrace::default())
+            .record
+    }
+
     /// Runs to the end.
     #[must_use]
     pub fn finish(mut self) -> RunRecord {

@@ -12,6 +12,7 @@ use std::thread::{self, JoinHandle};
 use synod_adapter::catalog;
 use synod_adapter::internal::allow_step_reuse;
 use synod_check::panics::catch_panic;
+use synod_core::internal::SteppedRun;
 use synod_core::run::{self, RunSpec};
 use synod_reports::record::RunRecord;
 
@@ -25,8 +26,15 @@ fn idle() -> MutexGuard<'static, Option<Vec<Worker>>> {
     IDLE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The part of a run in which the caller expects its failure.
+#[derive(Clone, Copy)]
+pub(super) enum Extent {
+    Whole,
+    FaultPhase,
+}
+
 struct Worker {
-    specs: Sender<RunSpec>,
+    specs: Sender<(RunSpec, Extent)>,
     records: Receiver<Option<RunRecord>>,
     thread: JoinHandle<()>,
 }
@@ -38,7 +46,7 @@ impl Worker {
             allow_step_reuse();
             let _ = inbox
                 .iter()
-                .all(|spec| outbox.send(run_here(&spec)).is_ok());
+                .all(|(spec, extent)| outbox.send(run_here(&spec, extent)).is_ok());
         });
         Self {
             specs,
@@ -74,17 +82,21 @@ impl Drop for SearchThreads {
     }
 }
 
-fn run_here(spec: &RunSpec) -> Option<RunRecord> {
-    catch_panic(|| run::run(spec).record).ok()
+fn run_here(spec: &RunSpec, extent: Extent) -> Option<RunRecord> {
+    catch_panic(|| match extent {
+        Extent::Whole => Some(run::run(spec).record),
+        Extent::FaultPhase => SteppedRun::start(spec).map(SteppedRun::finish_fault_phase),
+    })
+    .ok()?
 }
 
-/// Runs `spec`, on a kept thread if there are any. Returns `None` if a panic escapes the run.
-pub(super) fn run(spec: RunSpec) -> Option<RunRecord> {
+/// Runs `extent` of `spec` on a kept thread, or else all of it here. Returns `None` if a panic escapes the run.
+pub(super) fn run(spec: RunSpec, extent: Extent) -> Option<RunRecord> {
     let Some(worker) = idle().as_mut().map(Vec::pop) else {
-        return run_here(&spec);
+        return run_here(&spec, Extent::Whole);
     };
     let worker = worker.unwrap_or_else(Worker::start);
-    worker.specs.send(spec).ok()?;
+    worker.specs.send((spec, extent)).ok()?;
     let record = worker.records.recv().ok()?;
     if let Some(idle) = &mut *idle() {
         idle.push(worker);

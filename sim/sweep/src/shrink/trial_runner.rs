@@ -21,7 +21,7 @@ use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
-use crate::shrink::search_threads::{self, STACK};
+use crate::shrink::search_threads::{self, Extent, STACK};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
@@ -226,7 +226,7 @@ impl TrialRunner<'_> {
             bug: None,
             ..self.spec.clone()
         };
-        run_plan(&spec, plan).verdict.is_failure()
+        run_plan(&spec, plan, Extent::Whole).verdict.is_failure()
     }
 
     /// Describes the replicas that stay faulty after the heal. Returns `None` if there are none, or
@@ -252,7 +252,7 @@ impl TrialRunner<'_> {
     /// a verdict.
     #[must_use]
     pub fn run(&self, plan: &Plan) -> RunRecord {
-        run_plan(&self.spec, plan)
+        run_plan(&self.spec, plan, Extent::Whole)
     }
 
     /// Returns the first candidate, in list order, that reproduces the failure.
@@ -366,7 +366,11 @@ impl TrialRunner<'_> {
         if self.tried.contains(&name) {
             return Tried::Skipped;
         }
-        let record = Box::new(self.run(&plan));
+        let extent = match &*self.goal.check {
+            FENCING_AUDIT | LAST_QUORUM_AUDIT => Extent::FaultPhase,
+            _ => Extent::Whole,
+        };
+        let record = Box::new(run_plan(&self.spec, &plan, extent));
         Tried::Ran {
             name,
             fails: self.reproduces(&plan, &record),
@@ -393,13 +397,13 @@ impl TrialRunner<'_> {
 }
 
 /// Runs `plan`. A panic that escapes the run gives a passing record.
-fn run_plan(spec: &RunSpec, plan: &Plan) -> RunRecord {
+fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> RunRecord {
     let spec = RunSpec {
         plan: plan.clone(),
         ..spec.clone()
     };
     let blank = || RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
-    search_threads::run(spec).unwrap_or_else(blank)
+    search_threads::run(spec, extent).unwrap_or_else(blank)
 }
 
 fn hash_of(plan: &Plan) -> u64 {
