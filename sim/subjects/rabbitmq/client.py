@@ -3,6 +3,7 @@
 With the number of replicas as its argument, it only declares the queue.
 """
 
+import contextlib
 import sys
 import uuid
 from typing import Any
@@ -26,7 +27,7 @@ def declare(replicas: int) -> None:
 
 
 def listed(channel: Any) -> list[int]:
-    """The one active consumer gets every message before its own marker. Closing returns them."""
+    """The one active consumer gets every message before its own marker."""
     marker, seen = f"marker {uuid.uuid4()}".encode(), set[int]()
     channel.basic_publish("", QUEUE, marker, mandatory=True)
     for method, _, body in channel.consume(QUEUE, inactivity_timeout=2):
@@ -40,6 +41,15 @@ def listed(channel: Any) -> list[int]:
     raise TimeoutError
 
 
+def abort(channel: Any) -> None:
+    """Has the broker close the channel, which returns its messages and ends its consumer at once.
+
+    pika would cancel the consumer first, and the next one would then miss those messages.
+    """
+    with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
+        channel.queue_declare("missing", passive=True)
+
+
 def perform(request: Body) -> Body:
     code = RETRY
     try:
@@ -47,7 +57,10 @@ def perform(request: Body) -> Body:
             channel = connection.channel()
             channel.confirm_delivery()
             if request["type"] != "apply":
-                return {"result": listed(channel)}
+                try:
+                    return {"result": listed(channel)}
+                finally:
+                    abort(channel)
             code = UNKNOWN
             channel.basic_publish("", QUEUE, str(request["operation"]["n"]), mandatory=True)
             return {"result": None}
