@@ -91,7 +91,8 @@ pub trait OperatingSystem {
     /// Returns the lines in which a copy of the engine shows the stacks of its threads.
     fn thread_stacks(&self) -> Vec<String>;
 
-    /// Returns the id and the executable of each of the engine's processes, the main one first.
+    /// Returns the id and the executable of each of the engine's processes, the main one first. The id is 0
+    /// if that has yet to start.
     fn processes(&self) -> Vec<(u32, String)>;
 
     /// Serves `process` to the gdb at `connection`, now and at each later stop. Returns once gdb continues.

@@ -9,7 +9,7 @@ use synod_core::internal::SteppedRun;
 use synod_core::run::RunSpec;
 use synod_reports::record::RunRecord;
 
-use crate::terminal::{CommandError, print_stderr, shell_quote};
+use crate::terminal::{CommandError, note, print_stderr, shell_quote};
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct GdbOptions {
@@ -52,14 +52,27 @@ impl GdbOptions {
                 .find_map(|line| line.text.split([' ', ':']).find_map(named)),
         };
         let node = node.ok_or_else(|| {
-            CommandError::usage("--gdb needs a replica of this run; name one with --node")
+            CommandError::usage("--gdb needs a replica of this run; use --node r1, for example")
         })?;
         let event = events.last().map_or(0, |line| line.number);
+        if let Some(fork) = events
+            .iter()
+            .find(|line| line.text.starts_with("fork of the run"))
+        {
+            note(&format!(
+                "gdb cannot follow the audit that begins at event #{}, and attaches before it",
+                fork.number
+            ));
+        }
         let start = || {
             SteppedRun::start(spec).ok_or_else(|| CommandError::harness("the engine is unknown"))
         };
         let (steps, mut run) = (start()?.run_through(event), start()?);
-        (1..steps).for_each(|_| _ = run.step());
+        // Before a boot, there is no process, or that of the last boot.
+        let is_boot = events
+            .last()
+            .is_some_and(|line| matches!(line.text.split(' ').nth(1), Some("starts" | "restarts")));
+        (usize::from(!is_boot)..steps).for_each(|_| _ = run.step());
         loop {
             if let Some(system) = run.operating_system(node)
                 && let processes @ [_, ..] = &system.processes()[..]
@@ -107,7 +120,7 @@ impl GdbOptions {
             print_stderr(&format!("--gdb-process can choose among:{list}"));
         }
         print_stderr(&format!(
-            "Process {id} of {node} waits at event #{event}. Connect with:\n  gdb {} -ex 'set sysroot /' -ex 'target remote {address}'",
+            "{node} waits before event #{event}. A crash of its machine, or the end of the run, shows as SIGKILL. Connect with:\n  gdb {} -ex 'set sysroot /' -ex 'set can-use-hw-watchpoints 0' -ex 'target remote {address}'",
             shell_quote(program)
         ));
         Ok((*id, listener))

@@ -10,6 +10,7 @@ use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
+use synod_core::run::{Recording, RunSpec};
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
@@ -117,13 +118,31 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
     } else {
         Artifacts::Story
     };
-    let (replayed, trace) = execute(
+    let executed = execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
         keep,
         true,
-    )?;
+    );
+    if arguments.debugger.gdb
+        && executed
+            .as_ref()
+            .is_err_and(|error| error.status == exit::HARNESS)
+    {
+        // The runner has given up, as it does at an endless loop. gdb can still see the run up to there.
+        let spec = RunSpec {
+            record: Recording::Story,
+            ..spec_of(arguments)?
+        };
+        let log = synod_core::run::run(&spec).tale;
+        arguments.debugger.debug(
+            &spec,
+            arguments.look.until_stop(&log)?,
+            arguments.narrow.node(),
+        )?;
+    }
+    let (replayed, trace) = executed?;
     let ReplayedRun {
         report,
         named,
@@ -169,8 +188,7 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
                 "{option} cannot repeat a run that hangs or crashes"
             )));
         }
-        let (settings, mut source, target) = arguments.which.resolve(&arguments.run)?;
-        Ok(synod_sweep::job::run_spec(&settings, source.plan(&target)?).0)
+        spec_of(arguments)
     };
     if let Some(folder) = &arguments.export {
         let events = arguments.look.until_stop(&report.tale)?;
@@ -216,6 +234,11 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
         });
     }
     Ok(exit_status(&replayed, &arguments.run))
+}
+
+fn spec_of(arguments: &ReplayArgs) -> Result<RunSpec, CommandError> {
+    let (settings, mut source, target) = arguments.which.resolve(&arguments.run)?;
+    Ok(synod_sweep::job::run_spec(&settings, source.plan(&target)?).0)
 }
 
 /// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.

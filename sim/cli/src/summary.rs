@@ -175,7 +175,10 @@ pub fn print_reproduce_commands(
         }
         let partial = failure_folder.join(PARTLY_SHRUNK_FILE);
         let replay = match partial.is_file() {
-            true => shell_quote(&partial.to_string_lossy()),
+            true => {
+                print_stderr("Shrinking was interrupted, and can continue from its best result.");
+                shell_quote(&partial.to_string_lossy())
+            }
             false => replay,
         };
         let pages = [SHRUNK_REPORT_FILE, HTML_REPORT_FILE].map(|name| failure_folder.join(name));

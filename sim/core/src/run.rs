@@ -502,6 +502,9 @@ impl<J: TestOracle> Run<J> {
             .as_ref()
             .filter(|_| spec.record != Recording::Nothing);
         trace.failure = recorded_failure.map(|failure| failure.reason.involved());
+        if let (Some(involved), Some(node)) = (&mut trace.failure, self.world.panicked_replica()) {
+            involved.put_first(node);
+        }
         if recorded_failure.is_some_and(|failure| {
             matches!(failure.class, Verdict::Liveness | Verdict::Expectation)
         }) {

@@ -13,7 +13,7 @@ use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::kernel::net::sessions;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
-use crate::kernel::{Effect, Kernel, scheduler};
+use crate::kernel::{Effect, Kernel, debugger, scheduler};
 use crate::server::Definition;
 use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
@@ -109,6 +109,11 @@ impl Machine {
         ids
     }
 
+    /// Returns the server's program, if it has yet to start.
+    pub fn waiting_program(&self) -> Option<&Program> {
+        self.process.is_none().then_some(&self.program)
+    }
+
     pub fn handle(
         &mut self,
         replica: Placeholders<'_>,
@@ -194,7 +199,12 @@ impl Machine {
             return Ok(());
         }
         if self.process.is_none() && mount::mount(&mut kernel.fs, DATA) {
-            self.process = Some(self.clients.start_server(kernel, &self.program)?);
+            let process = *self
+                .process
+                .insert(self.clients.start_server(kernel, &self.program)?);
+            if let Some(connection) = kernel.hardware.waiting_debugger.take() {
+                debugger::attach(kernel, process, connection);
+            }
         }
         loop {
             self.deadline = scheduler::run(&mut self.kernel, monotonic)?;

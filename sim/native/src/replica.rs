@@ -177,6 +177,9 @@ impl OperatingSystem for Replica {
         let Some(machine) = &self.machine else {
             return Vec::new();
         };
+        if let Some(program) = machine.waiting_program() {
+            return vec![(0, program.path.clone())];
+        }
         let describe = |id: ProcessId| (id.0, machine.kernel.tasks[id].executable.clone());
         machine
             .server_processes()
@@ -187,7 +190,16 @@ impl OperatingSystem for Replica {
 
     fn attach_debugger(&mut self, process: u32, connection: TcpStream) {
         if let Some(machine) = &self.machine {
-            debugger::attach(&machine.kernel, ProcessId(process), connection);
+            match process {
+                0 => drop(
+                    machine
+                        .kernel
+                        .hardware
+                        .waiting_debugger
+                        .replace(Some(connection)),
+                ),
+                id => debugger::attach(&machine.kernel, ProcessId(id), connection),
+            }
         }
     }
 }

@@ -76,7 +76,7 @@ impl TryFrom<String> for SignalName {
         let signal = name.parse::<nix::sys::signal::Signal>();
         signal
             .map(|signal| Self(signal as i32))
-            .map_err(|_| format!("`{name}` is no signal; write a name such as \"SIGQUIT\""))
+            .map_err(|_| format!("`{name}` is not a signal; write a name such as \"SIGQUIT\""))
     }
 }
 

@@ -31,6 +31,12 @@ pub(crate) fn dump(machine: &Machine, signal: i32) -> Result<Vec<String>, Runner
         Effect::Log(origin, _, bytes) if origin == server => bytes,
         _ => Vec::new(),
     }));
+    if output.is_empty() {
+        return Ok(vec![format!(
+            "(synod) process {} logged nothing at `stack-signal`",
+            process.0
+        )]);
+    }
     Ok(output
         .split_inclusive(|byte| *byte == b'\n')
         .take(LINES_MAX)

@@ -40,7 +40,7 @@ enum ParseError {
     Toml(#[from] toml::de::Error),
     #[error("{0}: until = {1:?} is not a date such as \"2030-12-31\"")]
     Date(String, String),
-    #[error("{0}: `log` is no regular expression: {1}")]
+    #[error("{0}: `log` is not a regular expression: {1}")]
     Log(String, regex_lite::Error),
     #[error("{0}: `log` needs a whole fingerprint, such as progress-1a2b3c4d")]
     LogOfCheck(String),

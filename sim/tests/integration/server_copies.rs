@@ -106,5 +106,5 @@ fn a_known_entry_excuses_only_the_runs_with_its_log_line() {
         "{}",
         other.stderr
     );
-    assert_rejected(&sweep("("), 2, &["`log` is no regular expression"]);
+    assert_rejected(&sweep("("), 2, &["`log` is not a regular expression"]);
 }

@@ -46,6 +46,12 @@ impl Involved {
         self.replicas.iter().copied().map(Node)
     }
 
+    /// Makes `node` the first of the replicas.
+    pub fn put_first(&mut self, node: Node) {
+        self.replicas.retain(|other| *other != node.0);
+        self.replicas.insert(0, node.0);
+    }
+
     pub(super) fn add(&mut self, value: &Value) {
         match value {
             Value::Replica(node) => add_new(&mut self.replicas, node.0),

@@ -374,7 +374,10 @@ impl EventLogRecorder {
                 sectors,
             } => {
                 record.files = vec![file.to_string()];
-                let sectors = count(sectors.len() as u64, "sector");
+                let sectors = match sectors.len() {
+                    0 => "only the length".to_owned(),
+                    sectors => count(sectors as u64, "sector"),
+                };
                 let file = shown_name(file);
                 (Wire, format!("{node} persists {sectors} of {file}"))
             }

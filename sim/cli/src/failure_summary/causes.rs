@@ -61,6 +61,7 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
         };
         selected.extend(log.len().checked_sub(1).filter(is_related));
         selected.extend(last_input(log, replica));
+        selected.extend(since_recent_disk_error(log, replica));
     } else {
         selected.extend(last_progress(log, replica));
     }
@@ -197,6 +198,15 @@ fn last_input(log: &[Entry], replica: &str) -> Option<usize> {
     let is_input = |line: &Entry| line.is(Delivery) && line.actor() == Some(replica);
     let input = log.iter().rposition(is_input)?;
     (log[input].time == log.last()?.time).then_some(input)
+}
+
+/// Returns the last disk events of `replica` if one is an error, because its handling is then a likely cause.
+fn since_recent_disk_error(log: &[Entry], replica: &str) -> Vec<usize> {
+    let on_disk = |line: &Entry| line.is_step_of(replica, &[FileSync, DirectorySync, DiskError]);
+    let recent = last(FSYNC_ROWS, positions(log, 0, on_disk)).into_iter();
+    recent
+        .skip_while(|position| !log[*position].is(DiskError))
+        .collect()
 }
 
 /// Returns the last events at `replica`.

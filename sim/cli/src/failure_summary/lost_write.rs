@@ -64,7 +64,12 @@ fn rows_of(log: &[Entry], operation: &Operation, observed: Option<&String>) -> O
             .take_while(|loss| log[*loss].time == log[crash].time)
             .take(DISK_ROWS),
     );
-    if !losses.is_empty() {
+    if losses.is_empty() {
+        rows.push(format!(
+            "Its crash (#{}) discarded nothing that was written.",
+            log[crash].number
+        ));
+    } else {
         rows.push(format!(
             "At its crash (#{}), this was still not durable:",
             log[crash].number

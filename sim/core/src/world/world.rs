@@ -582,6 +582,10 @@ impl<O: Observer> World<O> {
         self.sim.cluster.storage_checks.unexplained_halt.as_ref()
     }
 
+    pub(crate) const fn panicked_replica(&self) -> Option<Node> {
+        self.sim.cluster.machines.panicked
+    }
+
     pub(crate) fn operating_system(&mut self, node: Node) -> Option<&mut dyn OperatingSystem> {
         self.sim.cluster.machines[node].operating_system()
     }

@@ -67,7 +67,33 @@ pub(super) fn run(
         .hardware
         .debugger
         .replace(debugger.session.is_some().then_some(debugger));
-    trap
+    trap.inspect_err(|_| stop_before_end(kernel, thread, libc::SIGXCPU))
+}
+
+/// Lets gdb look at `thread` before a fatal `signal`. `SIGXCPU` stands for a limit of the runner.
+pub(super) fn stop_before_end(kernel: &Kernel, thread: ThreadId, signal: i32) {
+    if let Some(debugger) = &mut *kernel.hardware.debugger.borrow_mut()
+        && debugger.process == kernel.tasks[thread].process
+    {
+        debugger.stop(
+            kernel,
+            StopReason::SignalWithThread {
+                tid: tid_of(thread),
+                signal: gdb_signal(signal),
+            },
+        );
+    }
+}
+
+const fn gdb_signal(signal: i32) -> Signal {
+    match signal {
+        libc::SIGBUS => Signal::SIGBUS,
+        libc::SIGUSR1 => Signal::SIGUSR1,
+        libc::SIGUSR2 => Signal::SIGUSR2,
+        // gdb has Linux's numbers for the rest of these.
+        1..=15 | 24..=27 => Signal(signal as u8),
+        _ => Signal::UNKNOWN,
+    }
 }
 
 /// Tells gdb if its process has ended, or has executed another program.
@@ -81,9 +107,8 @@ pub(super) fn check_exit(kernel: &Kernel) {
         {
             Some((None, space)) if space == debugger.space => {}
             Some((Some(Exit::Status(status)), _)) => debugger.end(StopReason::Exited(status)),
-            // gdb has its own numbers for the other signals.
-            Some((Some(Exit::Signal(signal @ (1..=6 | 8 | 9 | 11 | 13..=15))), _)) => {
-                debugger.end(StopReason::Terminated(Signal(signal as u8)))
+            Some((Some(Exit::Signal(signal)), _)) => {
+                debugger.end(StopReason::Terminated(gdb_signal(signal)))
             }
             _ => debugger.end(StopReason::Terminated(Signal::UNKNOWN)),
         }

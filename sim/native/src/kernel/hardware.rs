@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, Read};
+use std::net::TcpStream;
 use std::rc::Rc;
 
 use super::debugger::Debugger;
@@ -21,6 +22,8 @@ pub(crate) struct Hardware {
     pub files: RefCell<Table<Rc<File>>>,
     /// The standard input of the programs that the runner starts.
     pub input: RefCell<Box<dyn Read>>,
+    /// The connection of a gdb that waits for the server to start.
+    pub waiting_debugger: RefCell<Option<TcpStream>>,
     pub debugger: RefCell<Option<Box<Debugger>>>,
 }
 
@@ -32,6 +35,7 @@ impl Hardware {
     fn on(platform: Box<dyn Platform>) -> Self {
         Self {
             platform,
+            waiting_debugger: RefCell::default(),
             debugger: RefCell::default(),
             spaces: RefCell::default(),
             files: RefCell::default(),

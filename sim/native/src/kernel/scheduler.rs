@@ -198,7 +198,8 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
     kernel.tasks[thread].cpu_time += now.saturating_sub(start);
     kernel.tasks[process].cpu_time += now.saturating_sub(start);
     if trap == Trap::Preempted {
-        return park(&mut kernel.tasks[thread], now);
+        return park(&mut kernel.tasks[thread], now)
+            .inspect_err(|_| debugger::stop_before_end(kernel, thread, libc::SIGXCPU));
     }
     kernel.tasks[thread].preemptions = 0;
     let it = &mut kernel.tasks[thread].registers;

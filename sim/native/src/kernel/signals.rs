@@ -274,6 +274,7 @@ fn deliver(kernel: &mut Kernel, thread: ThreadId, info: SignalInfo) -> Result<()
             }
         }
     };
+    super::debugger::stop_before_end(kernel, thread, fatal);
     kernel.tasks[process]
         .exit
         .get_or_insert(Exit::Signal(fatal));

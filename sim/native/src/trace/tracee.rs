@@ -267,7 +267,9 @@ impl Tracee {
             let status = self.wait()?;
             let trap = if let WaitStatus::Stopped(_, Signal::SIGPROF) = status {
                 ticks += 1;
-                self.on_tick(ticks)?
+                // A debugger shows where a limit was reached.
+                self.on_tick(ticks)
+                    .inspect_err(|_| *registers = self.registers().unwrap_or(*registers))?
             } else {
                 self.trap_of(status)?
             };

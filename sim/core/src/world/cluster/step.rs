@@ -157,6 +157,7 @@ impl DynCluster<'_> {
         if let Err(panic) = result {
             // The last lines that the engine logged often explain its panic.
             self.ctx.emit_engine_logs(node);
+            self.machines.panicked = Some(node);
             resume_unwind(panic);
         }
         process.memory_ops(memory_ops);

@@ -44,6 +44,8 @@ pub(crate) struct Machines {
     pub output_buffer: Vec<Output>,
     /// The same for the stores and flushes of every step.
     pub memory_buffer: Vec<MemoryOp>,
+    /// The replica whose step has panicked.
+    pub panicked: Option<Node>,
     /// The tasks that the current event has finished.
     pub finished_tasks: Vec<(Task, TaskOutcome)>,
 }
@@ -71,6 +73,7 @@ impl Machines {
             past_bug_counts: BugCounts::default(),
             output_buffer: Vec::new(),
             memory_buffer: Vec::new(),
+            panicked: None,
             finished_tasks: Vec::new(),
         }
     }
