@@ -80,7 +80,7 @@
 //!
 //! After a failed fence, corruption or a poisoned line, the node stops writing to the file. It writes
 //! the log, which it has in memory, to a new file with the next number, and then removes the old
-//! one. The device needs room for both.
+//! one. If the device lacks the room for both, the new ring may get half the capacity.
 //!
 //! A repair also starts a new file, but keeps the old one until the repair's snapshot is durable.
 //! Until then a boot takes only the promise from the new file. The new positions start 2^40 after

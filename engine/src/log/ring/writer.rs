@@ -29,6 +29,8 @@ use crate::{contract, safety_contract};
 
 /// The bytes of records after which a batch takes no more.
 const BATCH_RECORD_BYTES: u64 = 16 << 20;
+/// Every capacity is a multiple of this.
+const CAPACITY_UNIT: u64 = 4 << 10;
 
 /// The state that one switch makes durable.
 #[derive(Clone, Copy, Debug)]
@@ -244,6 +246,15 @@ impl RingWriter {
             (old.number, old.sequence, old.capacity);
     }
 
+    /// Lets every other attempt of a necessary relocation use half the capacity, if the log fits. A ring that has
+    /// grown may leave no space for an equal one, but it has once shared the disk with a smaller one.
+    fn alternate_capacity(&mut self) {
+        let (full, header) = (self.durable.header.capacity, &mut self.state.header);
+        let half = (full / 2).next_multiple_of(CAPACITY_UNIT);
+        let tries_half = header.capacity == full && self.state.end - header.tail <= half;
+        header.capacity = if tries_half { half } else { full };
+    }
+
     /// Moves the log to a new file, once the running commit has ended.
     pub(super) fn relocate(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
         self.must_relocate = true;
@@ -400,10 +411,11 @@ impl RingWriter {
             Activity::Relocating(relocation, commit) => {
                 match relocation.on_disk(op, result, disk) {
                     RelocationStatus::Running => return,
-                    RelocationStatus::Discarded
-                        if self.is_growing && *result == Err(DiskError::NoSpace) =>
-                    {
+                    RelocationStatus::Discarded if *result == Err(DiskError::NoSpace) => {
                         self.backoff.start(now);
+                        if !self.is_growing {
+                            return self.alternate_capacity();
+                        }
                         self.cancel_growth();
                     }
                     RelocationStatus::Discarded | RelocationStatus::Failed => {

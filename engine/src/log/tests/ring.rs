@@ -308,6 +308,25 @@ fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
 }
 
 #[test]
+fn relocation_that_does_not_fit_tries_half_the_capacity() {
+    let mut host = open_host(16, FullProbe::new(None));
+    (host.disk.fail_sync, host.disk.full) = (true, true);
+    host.append(SMALL);
+    while !host.running.is_empty() {
+        host.complete();
+    }
+    host.disk.full = false;
+    host.run_until_idle();
+    assert_eq!(
+        (host.acked, ring_file(&host).1.len() as u64),
+        (1, (8 << 10) + OVERHEAD_BYTES)
+    );
+    host.restart(true);
+    host.run_until_idle();
+    assert_eq!(host.base.len(), 1);
+}
+
+#[test]
 fn host_without_memory_operations_halts() {
     let (mut files, mut ops, mut out) = (
         formatted(&config(), ring_of(4)),
