@@ -60,6 +60,8 @@ fn assert_small_and_escaped(thousands: u64) {
     let page = page_of(lines, |overview| {
         let evil = "[[step]]\n<b>\"".to_owned();
         let files = FailureFiles {
+            needs: Some("It needs <b>".to_owned()),
+            same_cause_as: None,
             replay: evil.clone(),
             shrunk: Some(evil.clone()),
             links: vec![("report", evil)],

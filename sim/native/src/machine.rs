@@ -257,8 +257,13 @@ impl Machine {
                 .iter()
                 .map(|line| Output::Note(format!("(synod) {line}"))),
         );
+        // A note leaves the fingerprint unchanged.
+        let note = log
+            .error_before_last_line()
+            .map(|line| format!(" [note: after {line:.300}]"))
+            .unwrap_or_default();
         out.push(Output::Halt {
-            reason: format!("the server {exit}: {}", log.cause()),
+            reason: format!("the server {exit}: {}{note}", log.cause()),
             damaged: false,
         });
         Ok(())

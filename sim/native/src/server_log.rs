@@ -132,6 +132,19 @@ impl ServerLog {
         format!("    {}", lines.join("\n    "))
     }
 
+    /// Returns the last error among the last lines, if the [cause](Self::cause) is only a line that follows it.
+    pub fn error_before_last_line(&self) -> Option<&str> {
+        let is_recent = |error: &&str| {
+            self.recent
+                .iter()
+                .rev()
+                .take(TAIL_LINES)
+                .any(|line| line == error)
+        };
+        self.earlier_error()
+            .filter(|error| self.cause_index() + 1 == self.recent.len() && is_recent(error))
+    }
+
     /// Returns the last line that looks like an error, unless that is the [cause](Self::cause).
     pub fn earlier_error(&self) -> Option<&str> {
         let lines = self.recent.iter().take(self.cause_index() + 1);

@@ -90,7 +90,7 @@ pub(crate) fn shrink_and_save(
 ) -> Result<ShrinkResult, String> {
     let mut save = |best: &Plan, case: &TrialRunner<'_>| {
         // An error shows when the final file is written.
-        let _ = progress.map(|path| write_atomically(path, &case.scribe.minimal_file(best).text()));
+        let _ = progress.map(|path| write_atomically(path, case.scribe.minimal_file(best).text()));
     };
     let case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
     let Shrunk {

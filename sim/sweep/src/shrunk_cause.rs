@@ -83,7 +83,10 @@ enum Cause {
 fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
     let message = untagged(&failure.message);
     if let Some(start) = EXITS.iter().find_map(|exit| message.find(exit)) {
-        return Some(Cause::FatalLine(normalise(&message[start..])));
+        // This note has the error that precedes a general last line.
+        return Some(Cause::FatalLine(normalise(
+            &message[start..].replace("[note: after ", ""),
+        )));
     }
     let is_audit = failure.check == LAST_QUORUM_AUDIT;
     if failure.check != LINEARIZABILITY
@@ -161,7 +164,7 @@ mod tests {
             ),
             (
                 "unexplained-halt",
-                "r1 halted: the server died of SIGABRT: no file",
+                "r1 stopped: the server died of SIGABRT: index 7 [note: after no file]",
                 "",
             ),
         ]

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use synod_adapter::{FileName, Node, catalog};
+use synod_adapter::{FileName, Node};
 use synod_check::panics::catch_panic;
 
-use super::state::{Phase, Run};
-use super::{RunChecker, RunSpec};
+use super::RunSpec;
+use super::stepping::SteppedRun;
 
 /// The files of one replica.
 #[derive(Clone, Debug)]
@@ -28,26 +28,23 @@ pub fn at_event<E>(
     event: u64,
     take: &mut dyn FnMut(Node, DiskImages) -> Result<(), E>,
 ) -> Result<(), E> {
-    let Some(subject) = catalog::find(&spec.subject) else {
+    let Some(mut run) = SteppedRun::start(spec) else {
         return Ok(());
     };
-    let replicas = spec.plan.cluster.replicas;
-    let checker = RunChecker::new(replicas, subject.reader(), spec.checks, spec.jury.clone());
-    let mut run = Run::start(spec, subject, checker);
     // The disks are intact after a panic of the engine.
-    let _ = catch_panic(|| {
-        while run.world.number() <= event && run.phase != Phase::Finished && run.step().is_ok() {}
-    });
-    let result = (0..replicas).map(Node).try_for_each(|node| {
-        let disk = run.world.disk(node);
-        take(
-            node,
-            DiskImages {
-                visible: disk.visible_image(),
-                durable: disk.durable_image(),
-            },
-        )
-    });
+    run.run_through(event);
+    let result = (0..spec.plan.cluster.replicas)
+        .map(Node)
+        .try_for_each(|node| {
+            let disk = run.run.world.disk(node);
+            take(
+                node,
+                DiskImages {
+                    visible: disk.visible_image(),
+                    durable: disk.durable_image(),
+                },
+            )
+        });
     let _ = catch_panic(|| drop(run));
     result
 }

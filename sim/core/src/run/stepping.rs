@@ -12,7 +12,7 @@ use super::{RunChecker, RunSpec};
 /// A run between two events.
 pub struct SteppedRun<'a> {
     spec: &'a RunSpec,
-    run: Run<RunChecker>,
+    pub(super) run: Run<RunChecker>,
 }
 
 impl<'a> SteppedRun<'a> {

@@ -1,10 +1,5 @@
 //! Threads that outlive the runs of a search, so that later runs can [reuse](allow_step_reuse) their steps.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "threads execute whole runs, whose results do not depend on the thread"
-)]
-
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
