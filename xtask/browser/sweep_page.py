@@ -59,6 +59,8 @@ def check_failures(page: Page, summary: dict[str, Any], folder: Path) -> None:
         require(message, failure["message"].startswith(message) and message != "", True)
         shrunk = folder / "failures" / failure["fingerprint"] / "shrunk.toml"
         if shrunk.exists():
+            require("the cause", "the failure needs" in card.inner_text(), True)
+            card.get_by_text("The shrunk run", exact=True).click()
             steps, lines = card.locator(".steps").inner_text(), shrunk.read_text().splitlines()
             needed = [line for line in lines if line.startswith(("title", "[[")) or "# " in line]
             require("the shrunk run", [it for it in steps.splitlines() if it in needed], needed)

@@ -116,7 +116,7 @@ pub struct CrashPointsArgs {
 pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
     let scenario = match &*arguments.scenario {
         DEFAULT_SCENARIO if synod_adapter::internal::default_platform().uses_server_suite => {
-            "servers/crash-points"
+            synod_scenario::internal::SERVER_CRASH_POINTS
         }
         named => named,
     };

@@ -72,7 +72,8 @@ impl DefaultSuite {
     /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn for_servers(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         Self::of_folder(library, sets, |name| {
-            name.starts_with("servers/") && name != SERVER_TRIAL
+            name.starts_with("servers/")
+                && ![SERVER_TRIAL, crate::internal::SERVER_CRASH_POINTS].contains(&name)
         })
     }
 

@@ -13,6 +13,9 @@ pub use crate::fault_class::{FaultClass, class_of, is_within};
 use crate::problem::{Problem, Source, Warning};
 use crate::select::ReplicaSelection;
 
+/// The default scenario of `crash-points` for a server. It is not in the default suite.
+pub const SERVER_CRASH_POINTS: &str = "servers/crash-points";
+
 /// The role `"triggered"` in a scenario.
 pub(crate) const TRIGGERED_SELECTION: ReplicaSelection = ReplicaSelection::Pick(Vec::new());
 

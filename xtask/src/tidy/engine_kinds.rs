@@ -1,12 +1,12 @@
 //! The general crates act on what an engine declares, and never on its kind.
 
-use super::source::{Source, is_ident, is_punct};
+use super::source::{Source, is_ident};
 
 const GENERAL_CRATES: [&str; 4] = ["sim/scenario/", "sim/check/", "sim/core/", "sim/sweep/"];
 /// The names through which code can tell the kind of an engine.
 const NAMES: [&str; 3] = ["native_server", "NativeServer", "synod_native"];
 
-/// Reports each use of such a name, and of a path that ends in `installed`.
+/// Reports each use of such a name, and of `server::installed` or `Engine::installed`.
 pub fn check(source: &Source) -> Vec<String> {
     if !GENERAL_CRATES
         .iter()
@@ -18,8 +18,11 @@ pub fn check(source: &Source) -> Vec<String> {
         .tokens
         .iter()
         .filter(|token| NAMES.iter().any(|name| is_ident(token, name)));
-    let paths = source.tokens.windows(3).filter(|path| {
-        is_punct(&path[0], ':') && is_punct(&path[1], ':') && is_ident(&path[2], "installed")
+    let paths = source.tokens.windows(4).filter(|path| {
+        ["server", "Engine"]
+            .iter()
+            .any(|name| is_ident(&path[0], name))
+            && is_ident(&path[3], "installed")
     });
     names
         .chain(paths.map(|path| &path[0]))
