@@ -18,7 +18,7 @@ pub struct FailureFiles {
     pub replay: String,
     /// The text of the shrunk reproducer.
     pub shrunk: Option<String>,
-    /// What the shrunk run needs to fail, in words.
+    /// A sentence that lists the faults of the shrunk run.
     pub needs: Option<String>,
     /// The fingerprint of an earlier failure with the same cause, under which this one is shown.
     pub same_cause_as: Option<String>,

@@ -78,7 +78,7 @@ pub struct ExplainArgs {
 struct Explanation {
     record: RunRecord,
     log: Vec<Line>,
-    /// The sections of the failure summary on what led to the failure.
+    /// The sections of the failure summary that show the causes.
     events: String,
     blame: Blame,
     /// The re-runs of the unchanged plan, unless the budget ran out.

@@ -70,7 +70,7 @@ pub(crate) fn failure_summary(
     summary_parts(report, trace, scenario, replay_command).concat()
 }
 
-/// Returns only the sections of the summary on what led to the failure.
+/// Returns only the sections of the summary that show the causes.
 pub(crate) fn cause_sections(report: &JobReport, trace: &TypedTrace) -> String {
     let [_, causes, _] = summary_parts(report, trace, None, "");
     causes

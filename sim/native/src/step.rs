@@ -1,4 +1,4 @@
-//! All that passes between the simulator and a machine. Each response is a function of the stimuli so far.
+//! A machine's inputs ([`Stimulus`]) and outputs ([`Response`]). Each output is a function of the inputs so far.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub(crate) enum MachineInput {
     Connected(Node, u64),
     Disconnected(Node),
     Disk(OpId, DiskResult),
-    /// A command that nothing waits for.
+    /// An admin command that the operator neither awaits nor retries.
     Command(AdminCommand),
     Task(Task),
     /// Only time has passed.
@@ -52,7 +52,7 @@ impl From<Input<'_>> for MachineInput {
     }
 }
 
-/// What a machine has done about a stimulus, and what the simulator may ask about its new state.
+/// The outputs of one step, and the parts of the machine's new state that the simulator reads.
 #[derive(Clone, Default)]
 pub(crate) struct Response {
     pub outputs: Vec<Output>,
@@ -69,7 +69,7 @@ pub(crate) struct Response {
     pub is_starting: bool,
 }
 
-/// Estimates the memory that the two hold.
+/// Estimates the memory of one cached step, in bytes.
 pub(crate) fn size_of_step(stimulus: &Stimulus, response: &Response) -> usize {
     let read = match stimulus {
         Stimulus::Step(

@@ -1,4 +1,4 @@
-//! Says what a shrunk failure needs, and finds the fingerprints that have one cause.
+//! Describes the faults of a shrunk failure, and groups fingerprints by cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -41,25 +41,25 @@ fn faults_of(plan: &Plan, check: &str) -> Vec<String> {
             .iter()
             .map(|(kind, times)| count(*times, &format!("`{kind}` fault"))),
     );
-    for (number, what) in [
+    for (number, name) in [
         (plan.strikes.len(), "crash point"),
         (plan.overrides.len(), "pinned decision"),
     ] {
-        faults.extend((number > 0).then(|| count(number as u64, what)));
+        faults.extend((number > 0).then(|| count(number as u64, name)));
     }
     let network = &plan.network;
-    for (rate, what) in [
+    for (rate, name) in [
         (network.loss, "lost"),
         (network.duplicate, "duplicated"),
         (network.corrupt, "corrupted"),
     ] {
-        faults.extend((rate > 0).then(|| format!("randomly {what} messages")));
+        faults.extend((rate > 0).then(|| format!("randomly {name} messages")));
     }
     faults.extend(fault_of_audit(check).map(str::to_owned));
     faults
 }
 
-/// Returns one sentence, without its full stop, on what a run of `plan` needs to fail `check`.
+/// Returns one sentence, without its full stop, with the size and the faults of a run that fails `check`.
 pub(crate) fn describe(plan: &Plan, check: &str) -> String {
     let faults = match &faults_of(plan, check)[..] {
         [] => "no injected fault".to_owned(),

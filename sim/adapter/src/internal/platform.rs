@@ -1,6 +1,6 @@
 //! The properties in which engines differ beyond their public [`Capabilities`](crate::Capabilities).
 
-/// What an engine declares about its machines and the way in which it is run.
+/// The declared properties of an engine's machines, operator and runner.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Platform {
     /// Whether files behave as on Linux, behind a page cache.

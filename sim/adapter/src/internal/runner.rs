@@ -16,7 +16,7 @@ pub trait Runner {
     /// Returns a hash of the engine's programs.
     fn identity(&self) -> u64;
 
-    /// Calls `run` twice, and describes the first difference in what the replicas did.
+    /// Calls `run` twice, and describes the first difference in the replicas' behaviour.
     fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String>;
 
     /// Returns the engine's own name, without a directory, for the file that is `name` on the disk.
@@ -24,7 +24,7 @@ pub trait Runner {
         None
     }
 
-    /// Removes the reason why the runner has given up a run, whose verdict then means nothing.
+    /// Takes the error with which the runner aborted a run. That run's verdict is invalid.
     fn take_error(&self) -> Option<String> {
         None
     }
@@ -53,7 +53,7 @@ pub fn default_runner() -> Option<Box<dyn Runner>> {
     default_engine()?.runner()
 }
 
-/// Returns what the default engine declares.
+/// Returns the platform of the default engine.
 #[must_use]
 pub fn default_platform() -> super::Platform {
     default_engine()

@@ -1,4 +1,4 @@
-//! Relates an acknowledged write to what its replica had synced, if all replicas crashed before the wrong result.
+//! Shows the fsyncs and data losses around an acknowledged write, if all replicas crashed before the wrong result.
 
 use synod_check::trace::event_record::EventKind::{Damage, DirectorySync, DiskError, FileSync};
 
@@ -66,7 +66,7 @@ fn rows_of(log: &[Entry], operation: &Operation, observed: Option<&String>) -> O
     );
     if losses.is_empty() {
         rows.push(format!(
-            "Its crash (#{}) discarded nothing that was written.",
+            "Its crash (#{}) discarded no written data.",
             log[crash].number
         ));
     } else {

@@ -1,4 +1,4 @@
-//! Compares what a power loss leaves on the simulated disk with what it leaves on a loop-mounted ext4.
+//! Compares the simulated disk with a loop-mounted ext4 after a power loss.
 
 use std::process::Command;
 
