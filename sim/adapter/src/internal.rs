@@ -1,5 +1,6 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+mod observation;
 mod platform;
 mod runner;
 
@@ -9,6 +10,7 @@ use std::ops::Range;
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
+pub use self::observation::{Observation, template};
 pub use self::platform::{OperatorFeedback, Platform};
 pub use self::runner::{
     Runner, allow_step_reuse, default_platform, default_runner, may_reuse_steps,
@@ -72,6 +74,9 @@ pub struct Received {
 
 /// The kernel of a [`Process`](crate::Process) that is a whole machine.
 pub trait OperatingSystem {
+    /// Removes the observations of the steps so far.
+    fn take_observations(&mut self) -> Vec<Observation>;
+
     /// Removes the detail of an operation of the last step.
     fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail>;
 

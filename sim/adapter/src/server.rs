@@ -75,10 +75,6 @@ impl Runner for &dyn NativeServer {
     fn take_error(&self) -> Option<String> {
         NativeServer::take_error(*self)
     }
-
-    fn take_unrecognised_replies(&self) -> Vec<String> {
-        NativeServer::take_unrecognised_replies(*self)
-    }
 }
 
 impl From<Features> for Platform {

@@ -1,14 +1,15 @@
 //! Runs the operator's commands as further processes on a replica's machine.
 
+use synod_adapter::internal::Observation;
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{Output, Span};
 
+use crate::blame;
 use crate::error::RunnerError;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Kernel, fs};
 use crate::server_file::placeholders::Placeholders;
 use crate::server_log::ServerLog;
-use crate::{blame, trial};
 
 /// The time for a command that nothing waits for, in maximum election timeouts.
 const TIMEOUT_ELECTIONS: u64 = 8;
@@ -30,6 +31,7 @@ struct RunningCommand {
 pub(crate) struct AdminCommands {
     running: Vec<RunningCommand>,
     pub finished: Vec<(Task, TaskOutcome)>,
+    pub observations: Vec<Observation>,
 }
 
 fn note(text: impl std::fmt::Display) -> Output {
@@ -105,19 +107,16 @@ impl AdminCommands {
             out.extend(log.push(b"\n").iter().map(note));
             let end = exit.map_or("was interrupted".to_owned(), |it| it.to_string());
             out.push(note(format_args!("`{key}` {end}")));
-            let outcome = if exit == Some(Exit::Status(0)) {
-                trial::note(|it| {
-                    it.failed_commands.remove(key);
-                    it.successful_commands.insert(key);
-                });
-                TaskOutcome::Done
+            let (outcome, result) = if exit == Some(Exit::Status(0)) {
+                (TaskOutcome::Done, Ok(()))
             } else {
-                trial::note_failed_command(
-                    key,
-                    format!("{end}:\n{}", blame::report(kernel, process, &log)),
-                );
-                TaskOutcome::Unknown
+                (
+                    TaskOutcome::Unknown,
+                    Err(format!("{end}:\n{}", blame::report(kernel, process, &log))),
+                )
             };
+            self.observations
+                .push(Observation::CommandEnded(format!("operator.{key}"), result));
             self.finished.push((task, outcome));
         }
         has_news

@@ -8,11 +8,11 @@ pub mod frontend;
 mod integers;
 mod lines;
 mod meaning;
+mod observations;
 mod reply;
 mod request;
 #[cfg(test)]
 mod tests;
-pub mod unrecognised;
 
 use synod_adapter::kit::client_codec::PlainCodec;
 use synod_adapter::{Action, Bytes, Call, ClientCodec, ClientReply, Session};

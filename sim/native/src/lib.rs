@@ -38,6 +38,7 @@ mod frames;
 pub mod internal;
 mod kernel;
 mod machine;
+mod recorder;
 mod replica;
 mod server;
 mod server_file;

@@ -1,7 +1,7 @@
 //! One boot of a replica's machine: passes the simulator's inputs to a kernel, and its effects back.
 
 use synod_adapter::server::Task;
-use synod_adapter::{DiskOp, Node, Now, Output};
+use synod_adapter::{Node, Now, Output};
 
 use crate::admin::AdminCommands;
 use crate::clients::frontend::Frontend;
@@ -19,7 +19,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
 use crate::startup::Startup;
 use crate::step::{MachineInput, Response, Stimulus};
-use crate::{blame, setup, trial};
+use crate::{blame, setup};
 
 /// The monotonic clock when a server starts. Programs subtract timeouts from it.
 pub(crate) const UPTIME: u64 = 3600 * SECOND;
@@ -133,6 +133,12 @@ impl Machine {
         if let Frontend::Connections(connections) = &mut self.clients {
             finished.append(&mut connections.finished);
         }
+        self.response
+            .observations
+            .append(self.clients.observations());
+        self.response
+            .observations
+            .append(&mut self.commands.observations);
         let deadlines = [
             self.deadline,
             self.commands.deadline(),
@@ -273,7 +279,6 @@ impl Machine {
         for effect in self.kernel.effects.drain(..) {
             match effect {
                 Effect::Store(store) => {
-                    trial::note(|it| it.has_written = true);
                     self.response.stores.push(store);
                 }
                 Effect::Disk(DiskRequest {
@@ -284,7 +289,6 @@ impl Machine {
                     self.response
                         .disk_details
                         .extend(detail.map(|detail| (op, detail)));
-                    trial::note(|it| it.has_written |= matches!(what, DiskOp::Write { .. }));
                     out.push(Output::Disk { op, what });
                 }
                 Effect::Send(to, segment) => out.push(Output::Send {
@@ -317,7 +321,6 @@ impl Machine {
                         if let Some(Role::Leader(term)) = announced {
                             self.response.new_term = Some(term);
                         }
-                        trial::note(|it| it.has_led |= matches!(self.role, Role::Leader(_)));
                         out.push(Output::Note(line));
                     }
                 }

@@ -3,7 +3,9 @@
 use std::net::TcpStream;
 use std::rc::Rc;
 
-use synod_adapter::internal::{DiskDetail, MemoryOp, OperatingSystem, Received, may_reuse_steps};
+use synod_adapter::internal::{
+    DiskDetail, MemoryOp, Observation, OperatingSystem, Received, may_reuse_steps,
+};
 use synod_adapter::log_event::LogEvent;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::{Task, TaskOutcome};
@@ -94,11 +96,14 @@ impl Replica {
 
     fn handle(&mut self, stimulus: Stimulus) {
         // A stimulus can arrive while the outputs of the last one are performed.
-        let mut details = std::mem::take(&mut self.last.disk_details);
-        self.last = self
-            .respond(stimulus)
-            .unwrap_or_else(|error| self.installation.server.give_up(&error));
-        self.last.disk_details.append(&mut details);
+        let (server, mut earlier) = (self.installation.server, std::mem::take(&mut self.last));
+        self.last = self.respond(stimulus).unwrap_or_else(|error| Response {
+            observations: vec![Observation::RunnerError(server.describe(&error))],
+            ..Response::default()
+        });
+        server.recorder.record(&self.last);
+        self.last.disk_details.append(&mut earlier.disk_details);
+        self.last.observations.append(&mut earlier.observations);
     }
 }
 
@@ -143,6 +148,10 @@ impl Process for Replica {
 }
 
 impl OperatingSystem for Replica {
+    fn take_observations(&mut self) -> Vec<Observation> {
+        std::mem::take(&mut self.last.observations)
+    }
+
     fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail> {
         self.last.disk_details.remove(&op)
     }

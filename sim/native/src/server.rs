@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -12,7 +12,6 @@ use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::internal::Platform;
 use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
-use synod_adapter::process::MISUSE_PREFIX;
 use synod_adapter::server::{Features, NativeServer, TrialReport};
 use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
@@ -28,12 +27,13 @@ use crate::blame::HarmlessGaps;
 use crate::error::RunnerError;
 use crate::frames::{FrameReader, role_of_sender};
 use crate::kernel::fs::mount;
+use crate::recorder::{self, Recorder};
 use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, ServerFile, WireProtocol};
 use crate::server_log::Role;
 use crate::trace::cpu;
-use crate::{clients, setup, transcript, trial};
+use crate::{setup, transcript};
 
 /// The reason why a server cannot be tested.
 #[derive(Debug, thiserror::Error)]
@@ -75,8 +75,7 @@ pub(crate) struct Definition {
     binary_hash: String,
     harmless_gaps: OnceLock<HarmlessGaps>,
     identity: u64,
-    /// The first reason for which a run was given up.
-    error: Mutex<Option<String>>,
+    pub recorder: Recorder,
 }
 
 fn unrunnable(file: &ServerFile, reason: impl ToString) -> ServerError {
@@ -156,14 +155,8 @@ impl Definition {
             .get_or_init(|| self.try_starts().unwrap_or_default())
     }
 
-    /// Ends the run, and records that its verdict must not count.
-    pub fn give_up(&self, error: &RunnerError) -> ! {
-        let message = unrunnable(self.file, error).to_string();
-        self.error
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get_or_insert(message.clone());
-        panic!("{MISUSE_PREFIX}{message}");
+    pub fn describe(&self, error: &RunnerError) -> String {
+        unrunnable(self.file, error).to_string()
     }
 }
 
@@ -234,7 +227,7 @@ impl Server {
             binary_hash,
             harmless_gaps: OnceLock::new(),
             identity: xxh3_64(inputs.as_bytes()),
-            error: Mutex::default(),
+            recorder: Recorder::default(),
         }))))
     }
 
@@ -312,18 +305,15 @@ impl NativeServer for Definition {
     }
 
     fn take_error(&self) -> Option<String> {
-        self.error
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
+        self.recorder.take_error()
     }
 
     fn take_unrecognised_replies(&self) -> Vec<String> {
-        clients::unrecognised::take()
+        recorder::take_unrecognised_replies()
     }
 
     fn observe_trial(&self, run: &mut dyn FnMut()) -> TrialReport {
-        let mut report = trial::observe(self.file, run);
+        let mut report = recorder::observe(run).report(self.file);
         let missing = self.missing_old_program.iter();
         report.warnings.extend(missing.map(|it| {
             format!("cannot find the old version's program `{it}`, so no run has an upgrade")

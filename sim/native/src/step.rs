@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_adapter::internal::{DiskDetail, MemoryOp, Received};
+use synod_adapter::internal::{DiskDetail, MemoryOp, Observation, Received};
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{Bytes, Client, DiskOk, DiskOp, Input, Node, Now, OpId, Output};
@@ -56,6 +56,7 @@ impl From<Input<'_>> for MachineInput {
 #[derive(Clone, Default)]
 pub(crate) struct Response {
     pub outputs: Vec<Output>,
+    pub observations: Vec<Observation>,
     pub stores: Vec<MemoryOp>,
     pub disk_details: BTreeMap<OpId, DiskDetail>,
     pub finished: Vec<(Task, TaskOutcome)>,

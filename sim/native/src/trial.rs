@@ -1,94 +1,103 @@
 //! Observes a run without faults for signs of a mistake in the server file.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_adapter::server::TrialReport;
+use synod_adapter::internal::Observation;
+use synod_adapter::server::{TaskOutcome, TrialReport};
+use synod_adapter::{DiskOp, Output};
 
-use crate::clients::unrecognised;
 use crate::server_file::{FaultClass, ServerFile};
+use crate::step::Response;
 
-const EXCHANGES_MAX: usize = 16;
-const SHOWN_BYTES: usize = 240;
-
-thread_local! {
-    /// `None` outside a trial.
-    static CURRENT: RefCell<Option<Observations>> = const { RefCell::new(None) };
-}
+/// The most exchanges, and the most unrecognised replies, that are kept.
+const LINES_MAX: usize = 16;
 
 #[derive(Default)]
-pub(crate) struct Observations {
+pub(crate) struct Trial {
     exchanges: Vec<String>,
-    pub has_written: bool,
-    pub has_led: bool,
-    /// For each key of `[operator]` that has failed since its last success, the most detailed failure.
-    pub failed_commands: BTreeMap<&'static str, String>,
-    pub successful_commands: BTreeSet<&'static str>,
+    pub unrecognised: BTreeSet<String>,
+    has_written: bool,
+    has_led: bool,
+    /// For each command that has failed since its last success, the most detailed failure.
+    failed_commands: BTreeMap<String, String>,
+    successful_commands: BTreeSet<String>,
     /// Whether a lock was granted, once a request for one has been answered.
-    pub has_locked: Option<bool>,
+    has_locked: Option<bool>,
 }
 
-/// Calls `update` if a trial is running.
-pub(crate) fn note(update: impl FnOnce(&mut Observations)) {
-    CURRENT.with_borrow_mut(|current| current.as_mut().map(update));
-}
-
-pub(crate) fn note_failed_command(key: &'static str, failure: String) {
-    note(|it| {
-        let earlier = it.failed_commands.entry(key).or_default();
-        if earlier.len() < failure.len() {
-            *earlier = failure;
+impl Trial {
+    pub fn add(&mut self, response: &Response) {
+        let is_write = |output: &Output| {
+            matches!(
+                output,
+                Output::Disk {
+                    what: DiskOp::Write { .. },
+                    ..
+                }
+            )
+        };
+        self.has_written |= !response.stores.is_empty() || response.outputs.iter().any(is_write);
+        self.has_led |= response.new_term.is_some();
+        for observation in &response.observations {
+            match observation {
+                Observation::Exchange(line) if self.exchanges.len() < LINES_MAX => {
+                    self.exchanges.push(line.clone())
+                }
+                Observation::UnrecognisedReply(reply) if self.unrecognised.len() < LINES_MAX => {
+                    self.unrecognised.insert(reply.clone());
+                }
+                Observation::LockReply(outcome) => {
+                    self.has_locked = self
+                        .has_locked
+                        .max(Some(*outcome == Some(TaskOutcome::Done)))
+                }
+                Observation::CommandEnded(key, Ok(())) => {
+                    self.failed_commands.remove(key);
+                    self.successful_commands.insert(key.clone());
+                }
+                Observation::CommandEnded(key, Err(failure)) => {
+                    let earlier = self.failed_commands.entry(key.clone()).or_default();
+                    if earlier.len() < failure.len() {
+                        earlier.clone_from(failure);
+                    }
+                }
+                _ => {}
+            }
         }
-    });
-}
+    }
 
-/// Records a request or a reply.
-pub(crate) fn note_exchange(label: &str, bytes: &[u8]) {
-    note(|Observations { exchanges, .. }| {
-        let line = format!(
-            "{label}{}",
-            bytes[..bytes.len().min(SHOWN_BYTES)].escape_ascii()
-        )
-        .replace("\\\"", "\"");
-        if exchanges.len() < EXCHANGES_MAX {
-            exchanges.push(line);
-        }
-    });
-}
-
-pub(crate) fn observe(file: &ServerFile, run: &mut dyn FnMut()) -> TrialReport {
-    CURRENT.set(Some(Observations::default()));
-    run();
-    let seen = CURRENT.take().unwrap_or_default();
-    let mut report = TrialReport::default();
-    report.exchanges = seen.exchanges;
-    report.exchanges.extend(
-        unrecognised::take()
-            .iter()
-            .map(|it| format!("unrecognised: {it}")),
-    );
-    let restarts = file
-        .tolerates
-        .iter()
-        .any(|it| matches!(it, FaultClass::Kill | FaultClass::PowerLoss));
-    if restarts && !seen.has_written {
-        report.warnings.push(
-            "the server wrote nothing to {data}, and no other folder survives a restart".to_owned(),
+    pub fn report(self, file: &ServerFile) -> TrialReport {
+        let mut report = TrialReport::default();
+        report.exchanges = self.exchanges;
+        report.exchanges.extend(
+            self.unrecognised
+                .iter()
+                .map(|reply| format!("unrecognised: {reply}")),
         );
-    }
-    if file.leader.is_some() && !seen.has_led {
+        let restarts = file
+            .tolerates
+            .iter()
+            .any(|it| matches!(it, FaultClass::Kill | FaultClass::PowerLoss));
+        if restarts && !self.has_written {
+            report.warnings.push(
+                "the server wrote nothing to {data}, and no other folder survives a restart"
+                    .to_owned(),
+            );
+        }
+        if file.leader.is_some() && !self.has_led {
+            report.warnings.push(
+                "no log line matched `leader.leads`, so faults may miss the leader".to_owned(),
+            );
+        }
+        if self.has_locked == Some(false) {
+            report.warnings.push("`client.lock.acquire` never succeeded without faults, so `mutual-exclusion` may check nothing".to_owned());
+        }
+        for (key, failure) in self.failed_commands {
+            report.has_broken_command |= !self.successful_commands.contains(&key);
+            report.warnings.push(format!(
+                "`{key}` fails without faults, at once or when it is repeated. It {failure}"
+            ));
+        }
         report
-            .warnings
-            .push("no log line matched `leader.leads`, so faults may miss the leader".to_owned());
     }
-    if seen.has_locked == Some(false) {
-        report.warnings.push("`client.lock.acquire` never succeeded without faults, so `mutual-exclusion` may check nothing".to_owned());
-    }
-    for (key, failure) in seen.failed_commands {
-        report.has_broken_command |= !seen.successful_commands.contains(key);
-        report.warnings.push(format!(
-            "`operator.{key}` fails without faults, at once or when it is repeated. It {failure}"
-        ));
-    }
-    report
 }

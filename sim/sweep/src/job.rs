@@ -12,7 +12,6 @@ use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_reports::warnings::UNRECOGNISED_REPLY;
 use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -249,7 +248,7 @@ pub fn execute_in_detail(
     }
     if let Some(runner) = default_runner() {
         // The trials of shrinking must not count for the next job.
-        drop((runner.take_error(), runner.take_unrecognised_replies()));
+        runner.take_error();
     }
     report.origin = origin;
     report.cpu_ns = match (started, cpu_time_of_runs()) {
@@ -274,10 +273,6 @@ fn review_run(
     if let Some(error) = runner.take_error() {
         return Err(format!("{} seed {}: {error}", record.scenario, record.seed));
     }
-    let replies = runner.take_unrecognised_replies().into_iter();
-    record
-        .milestones
-        .extend(replies.map(|reply| (format!("{UNRECOGNISED_REPLY}{reply}"), 1)));
     if record.verdict == Verdict::Nondeterministic
         && let Some(difference) = runner.first_difference(rerun)
     {

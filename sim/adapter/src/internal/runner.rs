@@ -29,11 +29,6 @@ pub trait Runner {
         None
     }
 
-    /// Removes the replies that clients on this thread have not recognised.
-    fn take_unrecognised_replies(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     /// Returns the CPU time of the descendants that this process has not waited for.
     fn unreaped_cpu_time(&self) -> Duration {
         Duration::ZERO

@@ -42,6 +42,7 @@ impl<J: TestOracle> Run<J> {
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
             .chain(assertions.map(|(kind, (name, held))| (format!("{kind}{name}"), *held)))
+            .chain(self.world.observations().markers.clone())
             .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()
     }

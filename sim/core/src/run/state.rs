@@ -193,6 +193,18 @@ pub(super) struct Run<J: TestOracle> {
 /// The result of advancing a run. An error ends the run.
 pub(super) type StepResult = Result<(), RunFailure>;
 
+/// Fails if the engine's runner has given up `world`.
+fn check_runner(world: &World<impl Observer>) -> StepResult {
+    match &world.observations().runner_error {
+        Some(error) => Err(RunFailure::new(
+            Verdict::Panic,
+            super::PORT,
+            FailureReason::text(error),
+        )),
+        None => Ok(()),
+    }
+}
+
 /// Runs the final checks of a fork that ended with `result`.
 ///
 /// The checks run even after a panic, because a lost write is more severe. They are skipped after
@@ -483,6 +495,7 @@ impl<J: TestOracle> Run<J> {
 
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
     pub(super) fn check_for_failure(&self) -> StepResult {
+        check_runner(&self.world)?;
         self.check_halts()?;
         if let Some(reason) = &self.world.lock_checker().violation
             && self.check_filter.is_enabled(MUTUAL_EXCLUSION)
@@ -546,6 +559,7 @@ impl<J: TestOracle> Run<J> {
         let result = catch_panic(|| act(fork));
         self.bug_counts_lost |= result.is_err() && fork.drop_poisoned_processes();
         self.world.count_audit(fork, bug_before);
+        check_runner(fork)?;
         result.map_err(|panic| {
             let mut failure = RunFailure::of_panic(&panic);
             failure.reason = panic_in_fork(description.to_owned(), failure.reason);

@@ -69,9 +69,11 @@ impl Simulation<()> {
 }
 
 impl<O: ?Sized> Simulation<O> {
-    /// Returns whether the observer has ended the run or an expectation has failed.
+    /// Returns whether the observer or the runner has ended the run, or an expectation has failed.
     pub const fn has_ended(&self) -> bool {
-        self.cluster.ctx.stopped_by_observer || self.script.failure.is_some()
+        self.cluster.ctx.stopped_by_observer
+            || self.script.failure.is_some()
+            || self.cluster.trackers.observations.runner_error.is_some()
     }
 }
 

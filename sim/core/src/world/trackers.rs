@@ -6,6 +6,7 @@
 pub(super) mod accepts;
 pub(super) mod durability;
 pub(super) mod leaders;
+pub(super) mod observations;
 mod requests;
 mod sometimes;
 pub(super) mod stalls;
@@ -21,6 +22,7 @@ use synod_scenario::message_kinds::{FROM_CANDIDATE, FROM_NEW_LEADER, TO_CANDIDAT
 use self::accepts::AcceptTracker;
 use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
+use self::observations::ObservationTracker;
 use self::requests::RequestTracker;
 use self::sometimes::SometimesTracker;
 use self::stalls::StallTracker;
@@ -38,6 +40,7 @@ pub(super) struct Trackers {
     pub requests: RequestTracker,
     pub sometimes: SometimesTracker,
     pub stalls: StallTracker,
+    pub observations: ObservationTracker,
     /// The other trackers have copies of this.
     pub voters: BallotVoters,
     /// Present if a fault or the branching search depends on recent accepts.
@@ -61,6 +64,7 @@ impl Trackers {
             requests: RequestTracker::default(),
             sometimes: SometimesTracker::default(),
             stalls: StallTracker::new(config),
+            observations: ObservationTracker::default(),
             accepts: None,
             durability: None,
             participation: None,

@@ -44,6 +44,7 @@ use super::recovery_audit::{self, RecoveryStall};
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
+use super::trackers::observations::ObservationTracker;
 use super::trackers::stalls::StallTracker;
 
 /// A simulated cluster: replicas with their disks and clocks, clients, the network and the faults.
@@ -277,6 +278,10 @@ impl<O: Observer> World<O> {
 
     pub(crate) const fn command_results(&self) -> &ResultChecker {
         &self.sim.cluster.membership.results
+    }
+
+    pub(crate) const fn observations(&self) -> &ObservationTracker {
+        &self.sim.cluster.trackers.observations
     }
 
     pub(crate) const fn stalls(&self) -> &StallTracker {

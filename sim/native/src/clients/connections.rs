@@ -2,12 +2,13 @@
 //! request at a time, and is reused once that is answered.
 
 use nix::errno::Errno::EAGAIN;
+use synod_adapter::internal::Observation;
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
 use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Session, Span};
 
 use super::meaning::{self, Meaning};
-use super::unrecognised::{self, SHOWN_CHARACTERS};
+use super::observations::{self, SHOWN_CHARACTERS};
 use super::{reply, request};
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::address::Family;
@@ -15,7 +16,6 @@ use crate::kernel::net::socket::{Protocol, Socket, State};
 use crate::kernel::net::{Network, SocketId, address_of};
 use crate::server_file::ClientRules;
 use crate::server_log::printable;
-use crate::trial;
 
 /// The most open attempts of one read. Beyond that, the oldest is abandoned.
 const ATTEMPTS_MAX: usize = 3;
@@ -56,6 +56,7 @@ pub(crate) struct Connections {
     /// Oldest first.
     waiting: Vec<Exchange>,
     pub finished: Vec<(Task, TaskOutcome)>,
+    pub observations: Vec<Observation>,
 }
 
 impl Connections {
@@ -65,6 +66,7 @@ impl Connections {
             idle: Vec::new(),
             waiting: Vec::new(),
             finished: Vec::new(),
+            observations: Vec::new(),
         }
     }
 
@@ -137,7 +139,8 @@ impl Connections {
         else {
             return false;
         };
-        trial::note_exchange("> ", &request.bytes);
+        self.observations
+            .push(observations::exchange("> ", &request.bytes));
         net.write(socket, request.bytes);
         self.waiting.push(Exchange {
             origin,
@@ -205,21 +208,25 @@ impl Connections {
                 _ => net.close(exchange.socket),
             }
             match (&exchange.origin, reply.as_ref()) {
-                (Origin::Client(client, sequence, action), reply) => {
-                    answer(self.rules, (client, sequence, action), reply, out)
-                }
+                (Origin::Client(client, sequence, action), reply) => answer(
+                    self.rules,
+                    (client, sequence, action),
+                    reply,
+                    out,
+                    &mut self.observations,
+                ),
                 (Origin::Lock(lock), Some(reply)) => {
                     out.push(lock_note(
                         lock,
                         &format!("gets {}", printable(reply.text().as_bytes())),
                     ));
                     let outcome = meaning::of_lock(self.rules, lock.action, reply);
-                    trial::note(|it| {
-                        it.has_locked = it.has_locked.max(Some(outcome == Some(TaskOutcome::Done)))
-                    });
+                    self.observations.push(Observation::LockReply(outcome));
                     match outcome {
                         Some(outcome) => self.finished.push((Task::Lock(*lock), outcome)),
-                        None => unrecognised::record(&reply.status, &reply.body),
+                        None => self
+                            .observations
+                            .push(observations::unrecognised(&reply.status, &reply.body)),
                     }
                 }
                 (Origin::Lock(_), None) => {}
@@ -244,9 +251,13 @@ fn answer(
     (client, sequence, action): (&Client, &u64, &Action),
     reply: Option<&reply::Reply>,
     out: &mut Vec<Output>,
+    seen: &mut Vec<Observation>,
 ) {
     if let Some(reply) = reply {
-        trial::note_exchange(&format!("< {}", reply.status), &reply.body);
+        seen.push(observations::exchange(
+            &format!("< {}", reply.status),
+            &reply.body,
+        ));
     }
     let meaning = reply.map_or(Meaning::Unknown, |reply| meaning::of(rules, action, reply));
     if let (Meaning::Unknown | Meaning::Unrecognised | Meaning::NoValue, Some(reply)) =
@@ -257,11 +268,13 @@ fn answer(
             "(reply to {client}) {text:.SHOWN_CHARACTERS$}"
         )));
         match meaning {
-            Meaning::Unrecognised => unrecognised::record(&reply.status, &reply.body),
-            Meaning::NoValue => unrecognised::record(
+            Meaning::Unrecognised => {
+                seen.push(observations::unrecognised(&reply.status, &reply.body))
+            }
+            Meaning::NoValue => seen.push(observations::unrecognised(
                 &format!("(no value found for `get`) {}", reply.status),
                 &reply.body,
-            ),
+            )),
             _ => {}
         }
     }

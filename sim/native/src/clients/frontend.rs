@@ -1,5 +1,6 @@
 //! The way in which requests reach the server of one machine.
 
+use synod_adapter::internal::Observation;
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::{Client, ClientReply, Output, Refusal, Session};
 
@@ -125,6 +126,13 @@ impl Frontend {
             Self::Server(channel) | Self::Program { channel, .. } => {
                 channel.collect(kernel, role, out)
             }
+        }
+    }
+
+    pub const fn observations(&mut self) -> &mut Vec<Observation> {
+        match self {
+            Self::Connections(connections) => &mut connections.observations,
+            Self::Server(channel) | Self::Program { channel, .. } => &mut channel.observations,
         }
     }
 

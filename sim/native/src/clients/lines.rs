@@ -4,18 +4,19 @@
 //! this way.
 
 use serde_json::{Value, json};
+use synod_adapter::internal::Observation;
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::{Client, Node, Output};
 use synod_external::client_lines::{decode_reply, request_body};
 
-use super::unrecognised::SHOWN_CHARACTERS;
-use super::{integers, unrecognised};
+use super::integers;
+use super::observations::{self, SHOWN_CHARACTERS};
+use crate::frames;
 use crate::kernel::Kernel;
 use crate::kernel::pipe::PipeId;
 use crate::kernel::tasks::ProcessId;
 use crate::server_file::WireProtocol;
 use crate::server_log::{Role, printable};
-use crate::{frames, trial};
 
 /// The most bytes of an unfinished line, and of input that the program has not read. More are dropped.
 const BUFFER_MAX: usize = 16 << 20;
@@ -32,6 +33,7 @@ pub(crate) struct LineChannel {
     unfinished: Vec<u8>,
     /// Whether a Maelstrom node has yet to answer `init`. Until then, it gets no other message.
     pub awaits_init: bool,
+    pub observations: Vec<Observation>,
 }
 
 /// Parses a name such as `c1`, and returns its index from 0.
@@ -52,6 +54,7 @@ impl LineChannel {
             replicas,
             unfinished: Vec::new(),
             awaits_init: is_maelstrom,
+            observations: Vec::new(),
         }
     }
 
@@ -104,14 +107,15 @@ impl LineChannel {
         }
     }
 
-    pub fn on_request(&self, kernel: &mut Kernel, client: Client, bytes: &[u8]) {
+    pub fn on_request(&mut self, kernel: &mut Kernel, client: Client, bytes: &[u8]) {
         if let Some(Request::Call(_, sequence, answered_below, call)) = client_codec::request(bytes)
         {
             let mut body = request_body(sequence, answered_below, &call);
             if self.is_maelstrom {
                 integers::encode(&mut body);
             }
-            trial::note_exchange("> ", body.to_string().as_bytes());
+            self.observations
+                .push(observations::exchange("> ", body.to_string().as_bytes()));
             self.send(kernel, &client.to_string(), &body);
         }
     }
@@ -130,7 +134,8 @@ impl LineChannel {
                 if !line.trim_ascii().is_empty()
                     && self.route(line.trim_ascii(), role, out).is_none()
                 {
-                    unrecognised::record("", &line);
+                    self.observations
+                        .push(observations::unrecognised("", &line));
                     out.push(note("(standard output)", &line));
                 }
             }
@@ -156,7 +161,7 @@ impl LineChannel {
             }
             integers::decode(&mut body);
         }
-        trial::note_exchange("< ", line);
+        self.observations.push(observations::exchange("< ", line));
         let client = Client(index_after('c', destination)?);
         out.push(
             match decode_reply(&body, |name| self.replica_named(name)).ok()? {

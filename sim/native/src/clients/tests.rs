@@ -1,5 +1,6 @@
 //! Tests of requests and replies, with the test in the place of the server.
 
+use synod_adapter::internal::Observation;
 use synod_adapter::{Client, Node, Output, Refusal, Return};
 
 use super::connections::Connections;
@@ -48,8 +49,21 @@ fn refused(refusal: Refusal) -> Option<ClientReply> {
     Some(ClientReply::refused(Session(0), 0, refusal))
 }
 
-/// Sends `reply` byte by byte and closes. Returns the request, and what the client learns.
-fn exchange(rules: &str, action: Action, reply: &str) -> (String, Option<ClientReply>) {
+fn unrecognised(seen: Vec<Observation>) -> Vec<String> {
+    seen.into_iter()
+        .filter_map(|it| match it {
+            Observation::UnrecognisedReply(reply) => Some(reply),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Sends `reply` byte by byte and closes. Returns the request, the result, and the unrecognised replies.
+fn exchange(
+    rules: &str,
+    action: Action,
+    reply: &str,
+) -> (String, Option<ClientReply>, Vec<String>) {
     let rules: &ClientRules = Box::leak(Box::new(toml::from_str(rules).unwrap()));
     let (mut net, mut clients, mut out) = (
         Network::new(Node(0), 1),
@@ -84,7 +98,11 @@ fn exchange(rules: &str, action: Action, reply: &str) -> (String, Option<ClientR
         Output::Reply { bytes, .. } => rules.reply(bytes),
         _ => None,
     });
-    (request.unwrap_or_default(), answer)
+    (
+        request.unwrap_or_default(),
+        answer,
+        unrecognised(clients.observations),
+    )
 }
 
 #[test]
@@ -155,28 +173,29 @@ fn replies_mean_what_the_rules_say() {
             done(Return::Mismatch(value())),
         ),
     ] {
-        assert_eq!(exchange(rules, action, reply).1, expected, "{reply}");
-        assert_eq!(unrecognised::take(), [""; 0], "{reply}");
+        let (_, result, listed) = exchange(rules, action, reply);
+        assert_eq!((result, listed), (expected, vec![]), "{reply}");
     }
 }
 
 #[test]
 fn an_unrecognised_reply_is_listed_and_leaves_the_outcome_open() {
-    assert_eq!(exchange(RESP, put(), "-MOVED 3999 r2\r\n").1, None);
-    // A wrong pointer must not look like a lost key.
-    assert_eq!(
-        exchange(HTTP, Action::Get, "HTTP/1.0 200 OK\r\n\r\n{\"w\":7}").1,
-        refused(Refusal::Retry(None))
-    );
-    assert_eq!(exchange(HTTP, put(), "?").1, None);
-    assert_eq!(
-        unrecognised::take(),
-        [
+    for (rules, action, reply, expected, template) in [
+        (RESP, put(), "-MOVED 3999 r2\r\n", None, "-MOVED N N"),
+        // A wrong pointer must not look like a lost key.
+        (
+            HTTP,
+            Action::Get,
+            "HTTP/1.0 200 OK\r\n\r\n{\"w\":7}",
+            refused(Refusal::Retry(None)),
             "(no value found for `get`) 200 {\"w\":N}",
-            "-MOVED N N",
-            "malformed: ?"
-        ]
-    );
+        ),
+        (HTTP, put(), "?", None, "malformed: ?"),
+    ] {
+        let (_, result, listed) = exchange(rules, action, reply);
+        assert_eq!(result, expected);
+        assert_eq!(listed, [template]);
+    }
 }
 
 #[test]
@@ -224,13 +243,16 @@ fn a_maelstrom_node_gets_init_first_and_then_integers() {
         matches!(&out[..], [Output::Send { to: Node(1), bytes }] if frames::decode_line(bytes) == Some(message.as_bytes()))
     );
     exchange(r#"{"dest":"lin-kv","body":{}}"#);
-    assert_eq!(unrecognised::take(), [r#"{"dest":"lin-kv","body":{}}"#]);
+    assert_eq!(
+        unrecognised(channel.observations),
+        [r#"{"dest":"lin-kv","body":{}}"#]
+    );
 }
 
 #[test]
 fn the_last_reply_of_a_pipeline_counts() {
     let rules = RESP.replace("GET {key}", "MULTI ; GET {key} ; EXEC");
-    let (request, reply) = exchange(&rules, Action::Get, "+OK\r\n+QUEUED\r\n*1\r\n$1\r\nx\r\n");
+    let (request, reply, _) = exchange(&rules, Action::Get, "+OK\r\n+QUEUED\r\n*1\r\n$1\r\nx\r\n");
     assert!(
         request.starts_with("*1\r\n$5\r\nMULTI\r\n*2\r\n") && request.ends_with("EXEC\r\n"),
         "{request}"

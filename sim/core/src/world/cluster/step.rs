@@ -141,6 +141,11 @@ impl DynCluster<'_> {
                 .for_each(workload::Payloads::enter);
         }
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
+        if let Some(system) = process.operating_system() {
+            for observation in system.take_observations() {
+                self.trackers.observations.record(observation);
+            }
+        }
         for evaluation in &collector::end_step() {
             let is_first = self.trackers.sometimes.record(node, evaluation);
             self.ctx.notify(&Notice::Assertion {

@@ -1,0 +1,48 @@
+//! Keeps observations for the methods of [`NativeServer`](synod_adapter::server::NativeServer), which have no
+//! access to a run. A run gets its own observations from its replicas.
+
+use std::cell::RefCell;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use synod_adapter::internal::Observation;
+
+use crate::step::Response;
+use crate::trial::Trial;
+
+thread_local! {
+    static SEEN: RefCell<Trial> = RefCell::default();
+}
+
+#[derive(Default)]
+pub(crate) struct Recorder {
+    /// The first error of the runner on any thread. It decides the exit status of a command.
+    error: Mutex<Option<String>>,
+}
+
+impl Recorder {
+    fn error(&self) -> MutexGuard<'_, Option<String>> {
+        self.error.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn record(&self, response: &Response) {
+        if let [Observation::RunnerError(error)] = &response.observations[..] {
+            self.error().get_or_insert_with(|| error.clone());
+        }
+        SEEN.with_borrow_mut(|seen| seen.add(response));
+    }
+
+    pub fn take_error(&self) -> Option<String> {
+        self.error().take()
+    }
+}
+
+pub(crate) fn take_unrecognised_replies() -> Vec<String> {
+    Vec::from_iter(SEEN.with_borrow_mut(|seen| std::mem::take(&mut seen.unrecognised)))
+}
+
+/// Returns the observations that this thread makes during `run`.
+pub(crate) fn observe(run: &mut dyn FnMut()) -> Trial {
+    SEEN.take();
+    run();
+    SEEN.take()
+}
