@@ -8,6 +8,9 @@ pub const SOMETIMES: &str = "sometimes:";
 /// the run did not reach the assertion.
 pub const ALWAYS: &str = "always:";
 
+/// The prefix of a key that marks a run in which a server logged an error with this template.
+pub const LOGGED_ERROR: &str = "logged-error:";
+
 /// Returns the name of the `always` or `unreachable` assertion that a failure violates, if any.
 #[must_use]
 pub fn violated_assertion<'a>(check: &str, message: &'a str) -> Option<&'a str> {
@@ -25,5 +28,5 @@ pub fn setting_key(name: &str, value: impl std::fmt::Display) -> String {
 #[must_use]
 pub fn setting_name(key: &str) -> Option<&str> {
     let (name, _) = key.split_once('=')?;
-    (!key.starts_with(SOMETIMES) && !key.starts_with(ALWAYS)).then_some(name)
+    (!name.contains(':')).then_some(name)
 }

@@ -156,10 +156,12 @@ pub fn totals(summary: &Summary) -> String {
     if !summary.faults.is_empty() {
         lines.push(format!("  faults: {}", counts(&summary.faults, COUNTERS)));
     }
-    if !summary.milestones.is_empty() {
+    let mut milestones = summary.milestones.clone();
+    milestones.retain(|key, _| !key.starts_with(crate::markers::LOGGED_ERROR));
+    if !milestones.is_empty() {
         lines.push(format!(
             "  milestones (runs): {}",
-            counts(&summary.milestones, COUNTERS)
+            counts(&milestones, COUNTERS)
         ));
     }
     if summary.first_answers.count > 0 {

@@ -14,7 +14,14 @@ pub const ALWAYS_REFUSED: &str = "warning:always-refused";
 /// The key that counts the stalls of a leader with a healthy quorum.
 pub const LEADER_STALL: &str = "warning:leader-stall";
 
-const EXPLANATIONS: [(&str, &str); 3] = [
+/// The key that marks a run in which the local states of a server's replicas could not be compared.
+pub const INCOMPARABLE_STATES: &str = "warning:incomparable-states";
+
+const EXPLANATIONS: [(&str, &str); 4] = [
+    (
+        INCOMPARABLE_STATES,
+        "convergence was not checked, because `digest` or `client.local-get` failed, returned no data or kept changing",
+    ),
     (
         ALWAYS_REFUSED,
         "the engine refused an operation of the workload permanently, so that operation is untested; \

@@ -3,6 +3,7 @@
 use super::markup::{Limits, collapsed};
 use crate::aliases::SCENARIOS;
 use crate::fault_entry::FaultEntry;
+use crate::markers::LOGGED_ERROR;
 use crate::summary::{FailureRateBound, Summary};
 use crate::table::{bytes, count, duration, grouped, rounded};
 use crate::text::{idle_faults, undelivered_notes, vacuity};
@@ -25,7 +26,38 @@ pub(super) fn gaps(summary: &Summary, limits: Limits) -> String {
         )
     });
     let notes = idle.into_iter().chain(crate::gaps::notes(summary));
-    limits.list(&Vec::from_iter(vacuous.chain(notes)))
+    limits.list(&Vec::from_iter(vacuous.chain(notes))) + &logged_errors(summary, limits)
+}
+
+/// Lists the templates of the error lines that a server has logged. The rarest come first.
+fn logged_errors(summary: &Summary, limits: Limits) -> String {
+    let mut errors = Vec::from_iter(
+        summary
+            .milestones
+            .iter()
+            .filter_map(|(key, runs)| Some((*runs, key.strip_prefix(LOGGED_ERROR)?))),
+    );
+    if errors.is_empty() {
+        return String::new();
+    }
+    errors.sort_unstable();
+    let rows = Vec::from_iter(
+        errors
+            .iter()
+            .map(|(runs, line)| vec![grouped(*runs), (*line).to_owned()]),
+    );
+    let title = format!(
+        "{} in the server's log",
+        count(rows.len() as u64, "distinct error")
+    );
+    collapsed(
+        &title,
+        &limits.table(
+            "logged-errors",
+            &["runs", "line (N stands for a word with a digit)"],
+            &rows,
+        ),
+    )
 }
 
 pub(super) fn section(summary: &Summary, limits: Limits) -> String {

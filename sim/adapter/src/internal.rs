@@ -10,8 +10,8 @@ use std::ops::Range;
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
-pub use self::observation::{Observation, template};
-pub use self::platform::{OperatorFeedback, Platform};
+pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
+pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
 pub use self::runner::{
     Runner, allow_step_reuse, default_platform, default_runner, may_reuse_steps,
 };
@@ -76,6 +76,9 @@ pub struct Received {
 pub trait OperatingSystem {
     /// Removes the observations of the steps so far.
     fn take_observations(&mut self) -> Vec<Observation>;
+
+    /// Queues `task`, which starts with the next step.
+    fn submit(&mut self, task: MachineTask);
 
     /// Removes the detail of an operation of the last step.
     fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail>;

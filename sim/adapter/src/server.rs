@@ -80,9 +80,6 @@ impl Runner for &dyn NativeServer {
 impl From<Features> for Platform {
     fn from(features: Features) -> Self {
         Self {
-            has_page_cache: false,
-            has_startup: false,
-            hides_ballots: false,
             needs_warm_up: features.needs_warm_up,
             is_boot_costly: true,
             lists_tolerated_faults: true,
@@ -96,6 +93,7 @@ impl From<Features> for Platform {
             operator: OperatorFeedback::ExitStatus {
                 replaces: features.replaces,
             },
+            ..Self::default()
         }
     }
 }

@@ -472,7 +472,7 @@ fn header(
     for unmatched in &record.unmatched {
         out.push_str(&format!("  never reached: {unmatched}\n"));
     }
-    for warning in synod_reports::warnings::lines(&record.milestones, "`match` event") {
+    for warning in synod_reports::warnings::lines(&record.milestones, "case") {
         out.push_str(&format!("  {warning}\n"));
     }
     let digest = match compared {

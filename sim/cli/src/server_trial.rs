@@ -2,7 +2,7 @@
 //! file is not reported as a bug.
 
 use synod_adapter::{Subject, catalog};
-use synod_check::checkers::filter::{CheckFilter, EXPECTATION, UNEXPLAINED_HALT};
+use synod_check::checkers::filter::{CheckFilter, EXPECTATION, REPLICA_AUDIT, UNEXPLAINED_HALT};
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::untagged;
@@ -48,7 +48,22 @@ fn further_steps(subject: &dyn Subject) -> Option<String> {
         (subject.reconfigures() && has_three, &changes),
     ];
     let steps = parts.iter().filter(|it| it.0).flat_map(|it| it.1);
-    let script = String::from_iter(steps.map(|it| format!("[[step]]\n{it}\n")));
+    let maintenance = subject
+        .declared_platform()
+        .maintenance
+        .iter()
+        .flat_map(|name| {
+            let step = format!(
+                "at = '2s'\nmaintenance = {{ replicas = 'all', command = {} }}",
+                serde_json::json!(name)
+            );
+            [started.to_owned(), step, ended.to_owned()]
+        });
+    let script = String::from_iter(
+        maintenance
+            .chain(steps.map(|step| (*step).to_owned()))
+            .map(|step| format!("[[step]]\n{step}\n")),
+    );
     (!script.is_empty()).then_some(script)
 }
 
@@ -89,7 +104,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let Some((verdict, failure)) = failure else {
         let mut failure = None;
         if let Some(steps) = further_steps(subject) {
-            (trial, failure) = observe(&format!("{text}[end]\ntime = '120s'\n{steps}"))?;
+            (trial, failure) = observe(&format!("{text}[end]\ntime = '600s'\n{steps}"))?;
         }
         trial.warnings.iter().for_each(|it| warn(it));
         if let Some((_, failure)) = failure {
@@ -135,7 +150,13 @@ pub(crate) fn check() -> Result<(), CommandError> {
 }
 
 fn checks() -> CheckFilter {
-    CheckFilter::only(["linearizability", "progress", UNEXPLAINED_HALT, EXPECTATION])
+    CheckFilter::only([
+        "linearizability",
+        "progress",
+        UNEXPLAINED_HALT,
+        EXPECTATION,
+        REPLICA_AUDIT,
+    ])
 }
 
 /// Returns the failure summary of the trial, unless another library replaces its scenario.

@@ -21,7 +21,7 @@ use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::filter::{
     CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
-    MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
+    MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, REPLICA_AUDIT, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
@@ -40,6 +40,7 @@ use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{Failure, PORT, RunFailure, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_reports::warnings::INCOMPARABLE_STATES;
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::pct::PctScheduler;
 use synod_scenario::choices::{Branch, DecisionSource, SeededSource, Strategy};
@@ -60,6 +61,7 @@ mod milestones;
 mod precedence;
 mod recovery;
 mod recovery_audit;
+mod replica_audit;
 mod state;
 pub(crate) mod stepping;
 
@@ -214,7 +216,7 @@ pub struct RunDetails {
 pub fn checks() -> impl Iterator<Item = &'static str> {
     RunChecker::names()
         .chain(RUN_LEVEL_CHECKS)
-        .chain([OPERATOR, MUTUAL_EXCLUSION])
+        .chain([OPERATOR, MUTUAL_EXCLUSION, REPLICA_AUDIT])
 }
 
 /// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
@@ -454,6 +456,11 @@ impl<J: TestOracle> Run<J> {
             ),
             (MUTUAL_EXCLUSION, contested, contested > 0),
             (OPERATOR, results, results > 0),
+            (
+                REPLICA_AUDIT,
+                self.audited_replicas,
+                self.audited_replicas > 0,
+            ),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];
         let driver_checks = driver_checks
@@ -534,6 +541,9 @@ impl<J: TestOracle> Run<J> {
         record.unmatched = self.unmatched();
         record.faults = frozen.faults;
         record.milestones = frozen.milestones;
+        if self.has_incomparable_states {
+            record.milestones.insert(INCOMPARABLE_STATES.to_owned(), 1);
+        }
         // The injected bug may cause a failure after the counters were fixed.
         let bug = match record.verdict {
             Verdict::Pass => frozen.bug,

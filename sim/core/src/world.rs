@@ -86,6 +86,7 @@ pub mod ping_benchmark;
 pub(crate) mod quorum_audit;
 mod quorums;
 pub(crate) mod recovery_audit;
+pub(crate) mod replica_audit;
 mod scheduled_event;
 pub mod script_cursor;
 #[doc(hidden)]

@@ -1,11 +1,13 @@
 //! Runs the operator's commands as further processes on a replica's machine.
 
-use synod_adapter::internal::Observation;
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::internal::{MachineTask, Observation};
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{Output, Span};
 
 use crate::blame;
 use crate::error::RunnerError;
+use crate::kernel::output::Stream;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Kernel, fs};
 use crate::server_file::placeholders::Placeholders;
@@ -16,13 +18,25 @@ const TIMEOUT_ELECTIONS: u64 = 8;
 /// Beyond this many running commands, such a command is dropped.
 const RUNNING_MAX: usize = 4;
 
+/// The most bytes of a digest that are compared.
+const DIGEST_BYTES_MAX: usize = 1 << 20;
+
+/// The reason why a command runs.
+#[derive(Clone)]
+enum Purpose {
+    Operator(Task),
+    Maintenance(FaultNumber),
+    /// Has the standard output so far.
+    Digest(Vec<u8>),
+}
+
 #[derive(Clone)]
 struct RunningCommand {
     key: &'static str,
     process: ProcessId,
     /// On the kernel's clock.
     deadline: u64,
-    task: Task,
+    purpose: Purpose,
     log: ServerLog,
 }
 
@@ -38,6 +52,10 @@ fn note(text: impl std::fmt::Display) -> Output {
     Output::Note(format!("(operator) {text}"))
 }
 
+const fn default_timeout(local: &Placeholders<'_>) -> Span {
+    Span(local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS)
+}
+
 impl AdminCommands {
     /// Starts `command` on the machine of `local`. Without a `timeout`, nothing waits for it or
     /// repeats it.
@@ -48,7 +66,7 @@ impl AdminCommands {
         (command, timeout): (AdminCommand, Option<Span>),
         out: &mut Vec<Output>,
     ) -> Result<(), RunnerError> {
-        let default = Span(local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS);
+        let default = default_timeout(&local);
         let task = Task::Admin(command, timeout.unwrap_or(default));
         let (key, Some(template)) = local.file.operator.of(command) else {
             // A server without `raise-version` raises its version by itself.
@@ -73,18 +91,66 @@ impl AdminCommands {
             key,
             process,
             deadline,
-            task,
+            purpose: Purpose::Operator(task),
             log: ServerLog::default(),
         });
         Ok(())
     }
 
+    /// Starts the command of `task`, if the server file has one.
+    pub fn start_task(
+        &mut self,
+        kernel: &mut Kernel,
+        local: Placeholders<'_>,
+        task: &MachineTask,
+        out: &mut Vec<Output>,
+    ) -> Result<(), RunnerError> {
+        let (key, template, purpose) = match *task {
+            MachineTask::Maintenance(name, fault) => (
+                name,
+                local.file.maintenance.get(name),
+                Purpose::Maintenance(fault),
+            ),
+            MachineTask::ReadLocalState(_) => (
+                "digest",
+                local.file.digest.as_ref(),
+                Purpose::Digest(Vec::new()),
+            ),
+        };
+        if let Some(template) = template.filter(|_| self.running.len() < RUNNING_MAX) {
+            out.push(note(format_args!("runs `{key}`")));
+            let timeout = default_timeout(&local).0
+                * local.clock_speed()
+                * u64::from(local.file.timeout_multiplier());
+            self.running.push(RunningCommand {
+                key,
+                process: kernel.start(&local.program(template)?, fs::TEMPORARY)?,
+                deadline: kernel.now() + timeout,
+                purpose,
+                log: ServerLog::default(),
+            });
+        }
+        Ok(())
+    }
+
     /// Logs the output of `process`. Returns `false` if that is no command.
-    pub fn on_output(&mut self, process: ProcessId, bytes: &[u8], out: &mut Vec<Output>) -> bool {
-        let command = self.running.iter_mut().find(|it| it.process == process);
-        command
-            .map(|it| out.extend(it.log.push(bytes).iter().map(note)))
-            .is_some()
+    pub fn on_output(
+        &mut self,
+        process: ProcessId,
+        stream: Stream,
+        bytes: &[u8],
+        out: &mut Vec<Output>,
+    ) -> bool {
+        let Some(command) = self.running.iter_mut().find(|it| it.process == process) else {
+            return false;
+        };
+        match &mut command.purpose {
+            Purpose::Digest(output) if stream == Stream::Output => {
+                output.extend(bytes.iter().take(DIGEST_BYTES_MAX - output.len()))
+            }
+            _ => out.extend(command.log.push(bytes).iter().map(note)),
+        }
+        true
     }
 
     /// Ends the commands that have exited or are overdue. Returns whether there was one.
@@ -97,7 +163,7 @@ impl AdminCommands {
         for RunningCommand {
             key,
             process,
-            task,
+            purpose,
             mut log,
             ..
         } in over
@@ -115,9 +181,25 @@ impl AdminCommands {
                     Err(format!("{end}:\n{}", blame::report(kernel, process, &log))),
                 )
             };
+            let (table, success) = match purpose {
+                Purpose::Operator(task) => {
+                    self.finished.push((task, outcome));
+                    ("operator.", None)
+                }
+                Purpose::Maintenance(fault) => {
+                    ("maintenance.", Some(Observation::Maintained(fault)))
+                }
+                Purpose::Digest(output) => (
+                    "",
+                    Some(Observation::LocalState(
+                        "the digest".to_owned(),
+                        String::from_utf8_lossy(&output).into_owned(),
+                    )),
+                ),
+            };
+            self.observations.extend(success.filter(|_| result.is_ok()));
             self.observations
-                .push(Observation::CommandEnded(format!("operator.{key}"), result));
-            self.finished.push((task, outcome));
+                .push(Observation::CommandEnded(format!("{table}{key}"), result));
         }
         has_news
     }

@@ -30,6 +30,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod admin;
+mod antithesis;
 mod blame;
 mod clients;
 mod error;

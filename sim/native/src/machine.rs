@@ -1,9 +1,11 @@
 //! One boot of a replica's machine: passes the simulator's inputs to a kernel, and its effects back.
 
+use synod_adapter::internal::MachineTask;
 use synod_adapter::server::Task;
 use synod_adapter::{Node, Now, Output};
 
 use crate::admin::AdminCommands;
+use crate::antithesis::AssertionReader;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
 use crate::frames;
@@ -11,12 +13,13 @@ use crate::kernel::fs::disk::DiskRequest;
 use crate::kernel::fs::{DATA, mount};
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::kernel::net::sessions;
+use crate::kernel::output::Stream;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, debugger, scheduler};
 use crate::server::Definition;
 use crate::server_file::placeholders::Placeholders;
-use crate::server_log::{Role, ServerLog};
+use crate::server_log::{self, Role, ServerLog};
 use crate::startup::Startup;
 use crate::step::{MachineInput, Response, Stimulus};
 use crate::{blame, setup};
@@ -44,6 +47,9 @@ pub(crate) struct Machine {
     process: Option<ProcessId>,
     clients: Frontend,
     commands: AdminCommands,
+    /// The tasks that start with the next step.
+    submitted: Vec<MachineTask>,
+    assertions: AssertionReader,
     startup: Option<Startup>,
     /// What the current step has produced, apart from its outputs.
     response: Response,
@@ -64,14 +70,17 @@ impl Machine {
     ) -> Result<Self, RunnerError> {
         let tree = setup::prepare(server, &placeholders)?.in_memory.clone();
         let mut kernel = setup::new_kernel(server, &placeholders, tree, entropy)?;
+
         Ok(Self {
             server,
             starts_at: UPTIME + kernel.draw(START_DELAY_MAX as usize) as u64,
             kernel,
-            program: placeholders.program(&server.file.command)?,
+            program: placeholders.server_program()?,
             process: None,
             clients: Frontend::new(&server.file.client, &placeholders)?,
             commands: AdminCommands::default(),
+            submitted: Vec::new(),
+            assertions: AssertionReader::default(),
             startup: None,
             response: Response::default(),
             log: ServerLog::default(),
@@ -125,6 +134,7 @@ impl Machine {
             Stimulus::PeerPowerLoss(peer, received) => {
                 sessions::on_power_loss(&mut self.kernel.net, *peer, *received)
             }
+            Stimulus::Submit(task) => self.submitted.push(task.clone()),
             Stimulus::BeginStartup => {
                 self.startup = Startup::new(self.server.file, &replica, self.kernel.now())
             }
@@ -199,6 +209,14 @@ impl Machine {
                 }
             }
             MachineInput::Boot(_) | MachineInput::Time => {}
+        }
+        for task in self.submitted.drain(..) {
+            self.commands.start_task(kernel, replica, &task, out)?;
+            if let (MachineTask::ReadLocalState(keys), Frontend::Connections(connections)) =
+                (task, &mut self.clients)
+            {
+                connections.read_locally(&mut kernel.net, keys);
+            }
         }
         if self.process.is_none() && monotonic < self.starts_at {
             self.deadline = Some(self.starts_at);
@@ -295,6 +313,9 @@ impl Machine {
                     to,
                     bytes: frames::encode(&segment, self.role),
                 }),
+                Effect::Log(_, Stream::Assertions, bytes) => self
+                    .assertions
+                    .push(&bytes, &mut self.response.observations),
                 Effect::Log(process, _, bytes) if self.clients.is_program(process) => {
                     let lines = self.client_log.push(&bytes);
                     out.extend(
@@ -303,8 +324,8 @@ impl Machine {
                             .map(|it| Output::Note(format!("(client) {it}"))),
                     );
                 }
-                Effect::Log(process, _, bytes) if self.commands.on_output(process, &bytes, out) => {
-                }
+                Effect::Log(process, stream, bytes)
+                    if self.commands.on_output(process, stream, &bytes, out) => {}
                 Effect::Log(process, _, bytes)
                     if self
                         .startup
@@ -321,6 +342,9 @@ impl Machine {
                         if let Some(Role::Leader(term)) = announced {
                             self.response.new_term = Some(term);
                         }
+                        self.response
+                            .observations
+                            .extend(server_log::observations(self.server.file, &line));
                         out.push(Output::Note(line));
                     }
                 }

@@ -25,8 +25,10 @@ impl Recorder {
     }
 
     pub fn record(&self, response: &Response) {
-        if let [Observation::RunnerError(error)] = &response.observations[..] {
-            self.error().get_or_insert_with(|| error.clone());
+        for observation in &response.observations {
+            if let Observation::RunnerError(error) = observation {
+                self.error().get_or_insert_with(|| error.clone());
+            }
         }
         SEEN.with_borrow_mut(|seen| seen.add(response));
     }

@@ -4,7 +4,7 @@ use std::net::TcpStream;
 use std::rc::Rc;
 
 use synod_adapter::internal::{
-    DiskDetail, MemoryOp, Observation, OperatingSystem, Received, may_reuse_steps,
+    DiskDetail, MachineTask, MemoryOp, Observation, OperatingSystem, Received, may_reuse_steps,
 };
 use synod_adapter::log_event::LogEvent;
 use synod_adapter::membership::Deployment;
@@ -150,6 +150,10 @@ impl Process for Replica {
 impl OperatingSystem for Replica {
     fn take_observations(&mut self) -> Vec<Observation> {
         std::mem::take(&mut self.last.observations)
+    }
+
+    fn submit(&mut self, task: MachineTask) {
+        self.handle(Stimulus::Submit(task));
     }
 
     fn take_disk_detail(&mut self, op: OpId) -> Option<DiskDetail> {

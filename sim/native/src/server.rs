@@ -67,6 +67,9 @@ pub(crate) struct Definition {
     path: String,
     folder: PathBuf,
     options: Vec<SubjectOption>,
+    /// The keys of `[maintenance]`, and those of `[milestones]`.
+    maintenance: &'static [&'static str],
+    milestones: Vec<String>,
     warnings: Vec<String>,
     /// The program in `client.model`.
     model: Option<Engine>,
@@ -217,6 +220,8 @@ impl Server {
             path: shown,
             folder: folder.clone(),
             options: options.collect(),
+            maintenance: Vec::leak(file.maintenance.keys().map(String::as_str).collect()),
+            milestones: file.milestones.keys().cloned().collect(),
             model: file
                 .client
                 .model
@@ -296,6 +301,10 @@ impl NativeServer for Definition {
     fn platform(&self) -> Platform {
         Platform {
             has_page_cache: true,
+            replica_duty: self.file.client.replica_duty(),
+            has_digest: self.file.digest.is_some(),
+            has_local_reads: self.file.client.local_get.is_some(),
+            maintenance: self.maintenance,
             hides_ballots: (self.file.leader.iter())
                 .flat_map(|leader| leader.campaigns.iter().chain([&leader.leads]))
                 .any(|pattern| pattern.0.captures_len() == 1),
@@ -410,6 +419,10 @@ impl Subject for Server {
 
     fn settings(&self) -> &'static [SubjectOption] {
         &self.0.options
+    }
+
+    fn sometimes(&self) -> &'static [String] {
+        &self.0.milestones
     }
 
     fn dialect(&self) -> &'static dyn ClientCodec {

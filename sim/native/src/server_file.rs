@@ -13,6 +13,7 @@ use std::ops::Range;
 use regex_lite::Regex;
 use serde::{Deserialize, Deserializer, de};
 use synod_adapter::Action;
+use synod_adapter::internal::ReplicaDuty;
 use synod_adapter::server::LockAction;
 pub(crate) use synod_scenario::internal::FaultClass;
 use synod_scenario::units::{self, Time};
@@ -204,6 +205,17 @@ pub(crate) struct ServerFile {
     /// The server's admin commands.
     #[serde(default)]
     pub operator: OperatorCommands,
+    /// Commands by name, such as a compaction, a defragmentation or a backup. The default suite runs them on any
+    /// replica's machine, during faults and during each other. They must not change a key, or stop the server.
+    #[serde(default)]
+    pub maintenance: BTreeMap<String, Template>,
+    /// A command that prints a digest of the state of the replica on whose machine it runs. After the heal, its
+    /// standard output must become equal at all members.
+    pub digest: Option<Template>,
+    /// Patterns for log lines by name, such as "installed a snapshot". Each is a `sometimes` assertion, so a
+    /// sweep lists those that no run has reached.
+    #[serde(default)]
+    pub milestones: BTreeMap<String, Pattern>,
     /// How the log shows a replica's role. Without this, the replica that replied last counts as the leader.
     pub leader: Option<LeaderPatterns>,
     /// How clients perform operations.
@@ -233,6 +245,8 @@ impl ServerFile {
             .chain(&self.ready)
             .chain(of_clients)
             .chain(self.operator.all())
+            .chain(self.maintenance.values())
+            .chain(&self.digest)
     }
 }
 
@@ -285,6 +299,14 @@ pub(crate) struct ClientRules {
     pub unknown: Option<Pattern>,
     /// A linearizable read of `{key}`.
     pub get: Option<OperationRules>,
+    /// With `resp` and `http`, a read of the replica's own value of `{key}`, which may be stale. After the heal,
+    /// its result must become equal at all members.
+    #[serde(rename = "local-get")]
+    pub local_get: Option<OperationRules>,
+    /// The reaction to a `get` that the `replica-audit` check requires of every healthy member. By default,
+    /// `replies` if every member replies in a run without faults. With `maelstrom`, the default is `unchecked`.
+    #[serde(rename = "every-replica")]
+    every_replica: Option<EveryReplica>,
     /// Sets `{key}` to `{value}`.
     pub put: Option<OperationRules>,
     /// Appends `{value}` to `{key}`, which need not exist.
@@ -323,7 +345,30 @@ impl LockRules {
     }
 }
 
+#[derive(Deserialize, Clone, Copy)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+enum EveryReplica {
+    /// The member returns the result, after the heal and in quiet periods.
+    Serves,
+    /// The member returns the result, a refusal or an error, after the heal.
+    Replies,
+    /// A follower may ignore the request.
+    Unchecked,
+}
+
 impl ClientRules {
+    pub fn replica_duty(&self) -> ReplicaDuty {
+        match (self.every_replica, *self.protocol) {
+            (Some(EveryReplica::Serves), _) => ReplicaDuty::Serve,
+            (Some(EveryReplica::Unchecked), _) | (None, WireProtocol::Maelstrom) => {
+                ReplicaDuty::None
+            }
+            (Some(EveryReplica::Replies), _) => ReplicaDuty::Reply,
+            (None, _) => ReplicaDuty::ReplyIfUsual,
+        }
+    }
+
     pub fn port(&self) -> Option<u16> {
         self.port.as_deref().copied()
     }

@@ -5,8 +5,9 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use synod_adapter::fact::ROUNDS_PER_ERA;
+use synod_adapter::internal::{AssertionKind, Observation, template};
 
-use crate::server_file::{LeaderPatterns, Pattern};
+use crate::server_file::{LeaderPatterns, Pattern, ServerFile};
 
 /// The rest of a longer line is dropped.
 const LINE_MAX: usize = 1000;
@@ -19,6 +20,35 @@ static ERROR: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r#"(?i:\b(err|error|fatal|panic|crit|critical)\b)|:"[EF]"|^[EF]\d{4} "#)
         .expect("the pattern is valid")
 });
+
+/// Matches a line whose level is error or above. Unlike [`ERROR`], it ignores a warning that quotes an error.
+static ERROR_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
+    let word = "(?i:err|error|fatal|panic|crit|critical)";
+    let marks = format!(
+        r#"\b(ERR|ERROR|FATAL|PANIC|CRIT|CRITICAL)\b|(^|\[|level"?[=:] ?"?){word}\b|:"[EF]"|^[EF]\d{{4}} | [EC] \| | panicked at "#
+    );
+    Regex::new(&marks).expect("the pattern is valid")
+});
+/// The characters at the start of a line in which its level must be.
+const LEVEL_CHARACTERS: usize = 72;
+const TEMPLATE_CHARACTERS: usize = 160;
+
+/// Returns the milestones of `file` that a `line` of the server reaches, and its template if it is an error.
+pub(crate) fn observations(
+    file: &'static ServerFile,
+    line: &str,
+) -> impl Iterator<Item = Observation> {
+    let is_error = ERROR_LEVEL.is_match(&format!("{line:.LEVEL_CHARACTERS$}"));
+    let error = is_error
+        .then(|| Observation::ErrorLine(format!("{:.TEMPLATE_CHARACTERS$}", template(line))));
+    let reached = file
+        .milestones
+        .iter()
+        .filter(|(_, pattern)| pattern.0.is_match(line));
+    reached
+        .map(|(name, _)| Observation::AssertionEvaluated(AssertionKind::Sometimes, name, Ok(())))
+        .chain(error)
+}
 
 /// A replica's role, with its term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

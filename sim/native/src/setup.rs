@@ -216,7 +216,7 @@ pub(crate) fn check_start(
         Recipe::of(&replica)?.follow(server, &replica)?,
         [0; 32],
     )?;
-    let program = replica.program(&server.file.command)?;
+    let program = replica.server_program()?;
     let mut clients = Frontend::new(&server.file.client, &replica)?;
     let process = clients.start_server(&mut kernel, &program)?;
     let mut is_up = |kernel: &mut Kernel| {

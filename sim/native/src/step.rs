@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_adapter::internal::{DiskDetail, MemoryOp, Observation, Received};
+use synod_adapter::internal::{DiskDetail, MachineTask, MemoryOp, Observation, Received};
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{Bytes, Client, DiskOk, DiskOp, Input, Node, Now, OpId, Output};
@@ -15,6 +15,7 @@ pub(crate) enum Stimulus {
     Step(Now, MachineInput),
     PeerPowerLoss(Node, Received),
     BeginStartup,
+    Submit(MachineTask),
 }
 
 /// An [`Input`] that owns its data.

@@ -93,6 +93,10 @@ impl Trial {
             report.warnings.push("`client.lock.acquire` never succeeded without faults, so `mutual-exclusion` may check nothing".to_owned());
         }
         for (key, failure) in self.failed_commands {
+            // A maintenance command may work only at the leader, or only once.
+            if key.starts_with("maintenance.") && self.successful_commands.contains(&key) {
+                continue;
+            }
             report.has_broken_command |= !self.successful_commands.contains(&key);
             report.warnings.push(format!(
                 "`{key}` fails without faults, at once or when it is repeated. It {failure}"

@@ -4,6 +4,7 @@
 //! they occur in every combination.
 
 use serde::Deserialize;
+use synod_adapter::Span;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Instant;
 use toml::Spanned;
@@ -11,9 +12,10 @@ use toml::Spanned;
 use crate::choices::PPM_CERTAIN;
 use crate::fault_form::form;
 use crate::kinds::Trait;
+use crate::layers::{self, StepTiming};
 use crate::model::{Nemesis, Scenario};
 use crate::plan::faults::Targets;
-use crate::plan::rng::{PlanKey, PlanRng};
+use crate::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::plan::{TimedFault, timeline};
 use crate::step_form::{FaultForm, NemesisFaultForm};
 use crate::steps::{Extent, StepConverter};
@@ -45,6 +47,8 @@ pub struct RandomCondition {
     pub chance: Ranged<Rate>,
     /// The faults of those seeds.
     pub faults: Nemesis,
+    /// For a `[[layer]]`, the timing of each fault. Otherwise empty.
+    pub(crate) steps: Vec<StepTiming>,
 }
 
 /// Whether a fault affects the fault budget, or the engines that can run a scenario.
@@ -59,8 +63,13 @@ impl StepConverter<'_> {
         let place = spanned.span();
         let form = spanned.into_inner();
         if form.fault.is_empty() && self.extent == Extent::Whole {
-            let help = "add a [[condition.fault]] below it";
-            self.report(place, "the condition has no faults", "no fault", help);
+            let help = "add a [[layer.step]] or a [[condition.fault]] below it";
+            self.report(
+                place,
+                "the layer or the condition has no faults",
+                "no fault",
+                help,
+            );
         }
         let mut faults = Vec::new();
         for entry in form.fault {
@@ -68,7 +77,10 @@ impl StepConverter<'_> {
             match self.nemesis_fault(entry) {
                 Some(entry) if changes_the_scenario(&entry.fault) => self.report(
                     place,
-                    format!("a condition cannot have `{}`", entry.fault.verb()),
+                    format!(
+                        "a layer or a condition cannot have `{}`",
+                        entry.fault.verb()
+                    ),
                     "not allowed here",
                     "a fault that destroys data, or changes members or versions, belongs in a \
                      [[step]] or a [[nemesis.fault]]",
@@ -80,11 +92,16 @@ impl StepConverter<'_> {
         RandomCondition {
             chance: form.chance,
             faults: Nemesis { every, faults },
+            steps: Vec::new(),
         }
     }
 }
 
-/// Appends the faults of this seed's conditions to `timed`.
+pub(crate) fn occurs(chance: &Ranged<Rate>, die: &mut PlanStream<'_>) -> bool {
+    die.between(1, PPM_CERTAIN.into()) <= die.value(chance)
+}
+
+/// Appends the faults of this seed's conditions to `timed`. Returns the time by which its layers postpone the heal.
 ///
 /// Each condition numbers its faults from the next multiple of 100 above [`NUMBER_BASE`]. A run so
 /// long that the numbers run out has no further faults of conditions.
@@ -94,22 +111,33 @@ pub(crate) fn draw(
     heal: Instant,
     dice: &mut PlanRng,
     timed: &mut Vec<TimedFault>,
-) {
+) -> Span {
+    let mut end = heal;
     for (position, condition) in scenario.conditions.iter().enumerate() {
         let mut die = dice.stream(PlanKey::Condition, position);
-        if die.between(1, PPM_CERTAIN.into()) > die.value(&condition.chance) {
+        if !occurs(&condition.chance, &mut die) {
             continue;
         }
         let own_dice = &mut PlanRng::new(die.between(1, i64::MAX).unsigned_abs());
         let numbers = timed.iter().map(|fault| fault.number.0);
         let highest = numbers.fold(NUMBER_BASE.max(scenario.nemesis_number_base()).0, u16::max);
         let above = FaultNumber((highest / 100 + 1) * 100);
-        timed.extend(timeline::draw(
-            &condition.faults,
-            targets,
-            heal,
-            above,
-            own_dice,
-        ));
+        if condition.steps.is_empty() {
+            timed.extend(timeline::draw(
+                &condition.faults,
+                targets,
+                heal,
+                above,
+                own_dice,
+            ));
+        } else {
+            let steps = layers::draw(condition, targets, above, own_dice);
+            end = steps
+                .iter()
+                .map(|step| step.at + step.hold + Span::from_millis(1))
+                .fold(end, Instant::max);
+            timed.extend(steps);
+        }
     }
+    end - heal
 }

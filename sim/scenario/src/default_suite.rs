@@ -20,6 +20,7 @@ pub const EXCLUDED_FOLDERS: [&str; 2] = ["negative/", "regressions/"];
 
 /// The folder of the suite for slow engines.
 pub const SHORT_FOLDER: &str = "short/";
+const SERVER_FOLDER: &str = "servers/";
 
 /// The scenario without faults that precedes the suite for unmodified servers, and is not part of it.
 pub const SERVER_TRIAL: &str = "servers/no-faults";
@@ -44,10 +45,10 @@ impl DefaultSuite {
     /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         let mut suite = Self::of_files(library, sets, |name| {
-            // The weights of these scenarios are for the suite of slow engines.
-            let is_short =
-                name.starts_with(SHORT_FOLDER) && embedded::files().iter().any(|it| it.0 == name);
-            !is_short
+            // The weights of these scenarios are for the suites of slow engines and of servers.
+            let has_own_suite = (name.starts_with(SHORT_FOLDER) || name.starts_with(SERVER_FOLDER))
+                && embedded::files().iter().any(|it| it.0 == name);
+            !has_own_suite
                 && !EXCLUDED_FOLDERS
                     .iter()
                     .any(|folder| name.starts_with(folder))
@@ -72,7 +73,7 @@ impl DefaultSuite {
     /// Fails if a scenario is invalid, or if `sets` makes all of them invalid.
     pub fn for_servers(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         Self::of_folder(library, sets, |name| {
-            name.starts_with("servers/")
+            name.starts_with(SERVER_FOLDER)
                 && ![SERVER_TRIAL, crate::internal::SERVER_CRASH_POINTS].contains(&name)
         })
     }

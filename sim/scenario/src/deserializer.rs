@@ -283,6 +283,8 @@ mod tests {
             document.get_mut().remove(crate::matrix::KEY);
             document.get_mut().remove("adaptive");
             crate::aliases::respell(document.get_mut(), &crate::test_names::names());
+            crate::layers::Layers::lower(document.get_mut()).unwrap();
+            crate::sometimes::lower(document.get_mut()).unwrap();
             crate::qualifiers::lift(document.get_mut()).unwrap();
             let root = Spanned::new(document.span(), DeValue::Table(document.get_ref().clone()));
             let actual = deserialize::<FileForm>(&root).unwrap();

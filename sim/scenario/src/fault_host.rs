@@ -101,6 +101,20 @@ pub enum Operation {
     Preload,
     /// Leaves this much free space, in parts per million of the space in use.
     LimitDiskRoom(u32),
+    /// Runs the maintenance command of this name, or a random one.
+    Maintenance(Option<String>),
+    /// Starts a last-quorum audit after each of this many fsyncs, or at once if that is 0.
+    Audit(u8),
+    Traffic(Burst, Traffic),
+}
+
+/// The operations of a `reads` or `writes` action.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Traffic {
+    /// Reads that go to the replicas in turn.
+    Reads,
+    /// Writes of at least this many bytes.
+    Writes(u32),
 }
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.

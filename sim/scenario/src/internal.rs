@@ -10,6 +10,8 @@ use synod_reports::aliases::SCENARIOS;
 use crate::default_suite::DefaultSuite;
 use crate::fault::{Partition, ReplicaTarget, Side};
 pub use crate::fault_class::{FaultClass, class_of, is_within};
+pub use crate::fault_host::Traffic;
+pub use crate::observed_trigger::ObservedTrigger;
 use crate::problem::{Problem, Source, Warning};
 use crate::select::ReplicaSelection;
 

@@ -250,6 +250,30 @@ pub static FILE: Table = Table::new(
         /// ```
         "condition": ValueKind::Tables(&events::CONDITION);
 
+        /// Sequences of faults that only some seeds have, each of which builds one situation.
+        ///
+        /// Layers are drawn and inherited like conditions, and run beside the script and each other. `layer = []`
+        /// removes inherited ones. Each layer draws one replica, for which `"r1"` stands in its steps, and the
+        /// other names rotate with it. As the
+        /// `replicas` of a fault or in `groups`, `"others"` stands for the rest. The heal waits until every
+        /// step has started and its `hold` has expired.
+        ///
+        /// ```toml
+        /// [[layer]]
+        /// chance = "30%"
+        ///
+        /// [[layer.step]]
+        /// after = "1s..2s"
+        /// hold = "1s"
+        /// kill = "r1"
+        ///
+        /// [[layer.step]]
+        /// after = "500ms"
+        /// chance = "50%"
+        /// snapshot = "others"
+        /// ```
+        "layer": ValueKind::Tables(&events::LAYER);
+
         /// The end of the fault phase, and the deadlines for progress after it.
         ///
         /// At the heal all faults end, the workload stops, and the replicas of the core restart or

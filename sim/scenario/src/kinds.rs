@@ -68,12 +68,16 @@ register! {
     stale_disk,
     clocks,
     burst,
+    traffic,
     preload,
+    maintenance,
+    audit,
     lock,
     quiesce,
     invoke_at,
     initial_learners,
     initial_version,
+    warm_up,
 }
 
 type Conflict = (String, &'static str);
@@ -108,6 +112,8 @@ pub enum Trait {
     RaisesVersion,
     /// The fault acts when it ends, unless the heal ends it.
     ActsAtEnd,
+    /// A plan with this kind starts once the cluster has answered a read.
+    AwaitsService,
 }
 
 /// The declaration of one kind of fault.

@@ -68,6 +68,7 @@ mod key_types;
 mod keys;
 #[doc(hidden)]
 pub mod kinds;
+mod layers;
 pub mod library;
 mod lint;
 pub mod load;
@@ -77,6 +78,7 @@ mod message_fault_form;
 pub mod message_kinds;
 pub mod model;
 pub mod names;
+mod observed_trigger;
 mod overrides;
 pub mod plan;
 pub mod problem;

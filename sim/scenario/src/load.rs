@@ -20,6 +20,7 @@ use crate::content_hash::content_hash;
 use crate::deserializer::deserialize;
 use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::form::FileForm;
+use crate::layers::Layers;
 use crate::lint::{self, subject::ClockDemand};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
@@ -279,9 +280,12 @@ fn read_cell<'i>(
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {
-        let file = deserialize_file(document.clone()).map_err(|error| vec![error])?;
+        let mut lowered = document.clone();
+        let layers = Layers::lower(lowered.get_mut()).map_err(|error| vec![error])?;
+        let file = deserialize_file(lowered).map_err(|error| vec![error])?;
         let clock_demands = lint::subject::clock_demands(&file, source);
-        let scenario = check::check_with_warnings(name, file, source, warnings)?;
+        let mut scenario = check::check_with_warnings(name, file, source, warnings)?;
+        layers.attach(&mut scenario.conditions, source);
         let content_hash = content_hash(document.get_ref(), &scenario);
         return Ok(LoadedCell {
             scenario,
@@ -290,6 +294,7 @@ fn read_cell<'i>(
         });
     }
     if prune::prune(document.get_mut(), &problems)
+        && Layers::lower(document.get_mut()).is_ok()
         && let Ok(file) = deserialize_file(document)
     {
         problems.extend(check::check_partly(name, file, source));

@@ -151,7 +151,7 @@ pub(crate) fn attach(file: &mut FileForm, added: Added) -> Result<(), Problem> {
 }
 
 /// Returns the table at `key`, or the tables in the list at `key`.
-fn tables<'a, 'i>(parent: &'a mut DeTable<'i>, key: &str) -> Vec<&'a mut DeTable<'i>> {
+pub(crate) fn tables<'a, 'i>(parent: &'a mut DeTable<'i>, key: &str) -> Vec<&'a mut DeTable<'i>> {
     let values = match parent.get_mut(key).map(Spanned::get_mut) {
         Some(DeValue::Array(list)) => list.iter_mut().map(Spanned::get_mut).collect(),
         value => Vec::from_iter(value),

@@ -25,7 +25,7 @@ long form: `kill = { replicas = { pick = [\"leader\", 1] } }`.";
 
 const TRIGGERS: &str = "\
 A `when` table delays a fault until a replica is about to perform an action. Every fault with a table
-takes one. Write exactly one of `sends`, `sometimes`, `between`, `disk` and `protocol-step`. The step completes at once,
+takes one. Write exactly one of `sends`, `sometimes`, `logs`, `rare`, `between`, `disk` and `protocol-step`. The step completes at once,
 and `hold` counts from the start of the step, even for an instantaneous fault: if the trigger has not
 fired when `hold` expires, the fault never happens.
 

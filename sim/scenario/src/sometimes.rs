@@ -20,13 +20,13 @@ impl Trigger {
     }
 }
 
-/// Moves each `sometimes` key and each `when.nth` in `table` or below it to the key in which it travels.
+/// Moves `checks.sometimes` and the newer keys of `when` in `table` or below it to the key in which it travels.
 pub(crate) fn lower(table: &mut DeTable<'_>) -> Result<(), Problem> {
     for (key, value) in table.iter_mut() {
         match (key.get_ref().as_ref(), value.get_mut()) {
             ("when", DeValue::Table(when)) => {
                 crate::trigger_count::lower(when)?;
-                lower_trigger(when)?;
+                crate::observed_trigger::lower(when)?;
             }
             ("checks", DeValue::Table(checks)) => lower_requirements(checks),
             (_, DeValue::Table(inner)) => lower(inner)?,
@@ -41,23 +41,6 @@ pub(crate) fn lower(table: &mut DeTable<'_>) -> Result<(), Problem> {
         }
     }
     Ok(())
-}
-
-fn lower_trigger(when: &mut DeTable<'_>) -> Result<(), Problem> {
-    let Some(mut name) = when.remove(KEY) else {
-        return Ok(());
-    };
-    let place = name.span();
-    add_prefix(&mut name);
-    match when.insert(Spanned::new(place.clone(), "sends".into()), name) {
-        None => Ok(()),
-        Some(_) => Err(Problem::at(
-            place,
-            "`when` has both `sends` and `sometimes`",
-            "several triggers",
-            "remove one of them",
-        )),
-    }
 }
 
 fn lower_requirements(checks: &mut DeTable<'_>) {

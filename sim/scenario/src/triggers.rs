@@ -22,7 +22,7 @@ impl StepConverter<'_> {
         if conditions.into_iter().filter(|is_set| *is_set).count() != 1 {
             self.report(
                 place.clone(),
-                "`when` needs exactly one of `sends`, `between`, `disk`, `protocol-step` and `sometimes`",
+                "`when` needs exactly one of `sends`, `between`, `disk`, `protocol-step`, `logs`, `rare` and `sometimes`",
                 "no trigger, or several",
                 TRIGGER_HELP,
             );

@@ -16,11 +16,11 @@ use synod_core::run::{Checks, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::{Effect, Milestone};
 use synod_core::world::script_cursor::is_client_visible;
 use synod_reports::internal::command;
-use synod_reports::markers::SOMETIMES;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
+use synod_scenario::internal::ObservedTrigger;
 use synod_scenario::kinds;
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
 use synod_scenario::plan::script::Script;
@@ -316,7 +316,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
             kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()))
                 || has_leader && ROLES.contains(&kind.as_str())
                 || kind == WRITE_ACK
-                || kind.starts_with(SOMETIMES)
+                || ObservedTrigger::parse(kind).is_some()
         };
         !named.is_empty() && !named.iter().any(known)
     };

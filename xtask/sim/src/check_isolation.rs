@@ -131,7 +131,9 @@ mod tests {
             "votes",
         ];
         // Only unmodified servers have locks.
-        let is_own = |it: &&str| !of_other_engines.contains(it) && *it != "mutual-exclusion";
+        let is_own = |it: &&str| {
+            !of_other_engines.contains(it) && !["mutual-exclusion", "replica-audit"].contains(it)
+        };
         for check in synod_core::run::checks().filter(is_own) {
             let rows = ROWS.iter().filter(|row| row.0 == check).count();
             assert_eq!(

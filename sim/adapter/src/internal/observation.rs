@@ -1,6 +1,20 @@
 //! The reports of a machine that are not outputs of its engine.
 
+use std::sync::Arc;
+
+pub use synod_assert::collector::Kind;
+
+use crate::ids::FaultNumber;
 use crate::server::TaskOutcome;
+
+/// Work whose result a machine reports as an [`Observation`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MachineTask {
+    /// Runs the maintenance command of this name for a fault.
+    Maintenance(&'static str, FaultNumber),
+    /// Reads the replica's digest and its own values of these keys, as far as the engine offers them.
+    ReadLocalState(Vec<Arc<[u8]>>),
+}
 
 /// A report about one step of a machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -9,6 +23,18 @@ pub enum Observation {
     RunnerError(String),
     /// The template of a reply for which the clients have no rule.
     UnrecognisedReply(String),
+    /// The template of a line of the engine's log that reports an error.
+    ErrorLine(String),
+    /// A client's request was answered with an error that leaves its outcome open.
+    IndefiniteReply,
+    /// The engine has an assertion of this kind and name, which it may never evaluate.
+    AssertionDeclared(Kind, &'static str),
+    /// The engine has evaluated such an assertion. A false condition has its details.
+    AssertionEvaluated(Kind, &'static str, Result<(), String>),
+    /// The [maintenance](MachineTask::Maintenance) of this fault has succeeded.
+    Maintained(FaultNumber),
+    /// The name and the value of a part of the [local state](MachineTask::ReadLocalState).
+    LocalState(String, String),
     /// The start of a request or a reply.
     Exchange(String),
     /// A request for a lock was answered. The outcome is `None` if no rule fits the reply.

@@ -33,8 +33,30 @@ pub struct Platform {
     pub refuses_old_copies: bool,
     /// Whether the ballots of its leaders and candidates are stand-ins that only order them, and are never shown.
     pub hides_ballots: bool,
+    /// The reaction to a read that the replica audit requires of every member.
+    pub replica_duty: ReplicaDuty,
+    /// Whether a replica reports a digest as a part of its local state.
+    pub has_digest: bool,
+    /// Whether a replica reports its own value of a key as a part of its local state.
+    pub has_local_reads: bool,
+    /// The names of the maintenance commands.
+    pub maintenance: &'static [&'static str],
     /// How the operator learns the results of its commands.
     pub operator: OperatorFeedback,
+}
+
+/// The required reaction of a healthy member to a read.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum ReplicaDuty {
+    /// A member may ignore it.
+    #[default]
+    None,
+    /// As `Reply`, provided that every member replies in a run without faults.
+    ReplyIfUsual,
+    /// A member returns the result, a refusal or an error.
+    Reply,
+    /// A member returns the result.
+    Serve,
 }
 
 /// The source of the operator's knowledge.

@@ -35,6 +35,9 @@ pub const FILE_LEAK: &str = "file-leak";
 /// After a power loss on all replicas, each minimal quorum alone can serve every acknowledged
 /// write. Sampled acknowledgements are tested in forks of the run.
 pub const LAST_QUORUM_AUDIT: &str = "last-quorum-audit";
+/// Every running member answers a read, and the members' local states converge. Quiet periods and the healed
+/// cluster are tested in forks of the run.
+pub const REPLICA_AUDIT: &str = "replica-audit";
 /// No client acquires a lock that another one holds, so no lock expires early. Like [`OPERATOR`], the run
 /// loop performs this check.
 pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";

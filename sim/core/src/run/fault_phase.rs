@@ -75,9 +75,9 @@ impl<J: TestOracle> Run<J> {
             if self.quorum_audits == 0 && self.world.acknowledged() > 0 {
                 self.last_quorum_audit()?;
             }
+            self.audit_quiet_replicas()?;
             self.milestones_at_heal = Some(self.milestone_counts());
-            self.heal();
-            return Ok(());
+            return self.heal();
         }
         match self.world.next_at() {
             Some(at) if at <= heal_at || (at <= end && !script_is_done) => self.handle_event()?,
@@ -93,6 +93,9 @@ impl<J: TestOracle> Run<J> {
         }
         if let Some((copy, quorum)) = self.world.take_old_copy_audit() {
             self.old_copy_audit(copy, &quorum)?;
+        }
+        if self.world.now() >= self.next_quiet_audit {
+            self.audit_quiet_replicas()?;
         }
         if let Some(core) = self.world.take_recovery_audit() {
             self.recovery_audit(&core)?;
@@ -142,6 +145,9 @@ impl<J: TestOracle> Run<J> {
         self.world.refresh_injected_faults();
         let within = self.audit_timeout();
         let mut quorums = self.world.quorums();
+        if let Some(node) = self.world.take_audited_replica() {
+            quorums.retain(|quorum| quorum.contains(&node));
+        }
         let recovered = if self.world.subject().declared_platform().is_boot_costly {
             // The audits take turns with the quorums.
             let turn = self.world.events().checked_rem(quorums.len() as u64);

@@ -74,6 +74,7 @@ impl<J: TestOracle> Run<J> {
         self.world.close_clients();
         self.check_for_failure()?;
         self.snapshot_stats();
+        self.audit_healed_replicas()?;
         self.core = self.converging_replicas();
         let end = self.world.now() + self.plan.heal.progress_within;
         self.phase = Phase::CatchUp { end };

@@ -42,18 +42,23 @@ fn slowest(waits: &[u64]) -> Span {
 
 impl<J: TestOracle> Run<J> {
     /// Heals the core and starts the next phase.
-    pub(super) fn heal(&mut self) {
+    pub(super) fn heal(&mut self) -> StepResult {
         self.fault_phase_deliveries = self.world.delivered();
         self.fault_phase_events = self.world.events();
         self.world.observer_mut().0.enter(verdict::Phase::Recovery);
         self.healed = self.world.choose_core();
         self.lacks_intact_quorum = !self.world.has_intact_quorums(&self.healed);
         self.world.heal_core(&self.healed);
-        if self.world.is_quiesced() {
-            self.start_idle_catch_up();
-        } else {
-            self.start_writes();
+        match (self.world.is_quiesced(), self.has_replica_audit()) {
+            (false, _) => self.start_writes(),
+            (true, false) => self.start_idle_catch_up(),
+            // The audit has no writes, and unlike the idle period it needs no instrumentation.
+            (true, true) => {
+                self.audit_healed_replicas()?;
+                self.start_writes();
+            }
         }
+        Ok(())
     }
 
     pub(super) fn start_writes(&mut self) {
@@ -182,6 +187,11 @@ impl<J: TestOracle> Run<J> {
         let mut plan = Plan::clone(&self.plan);
         plan.branches.retain(|branch| branch.event <= event);
         plan.branches.push(Branch { event, salt });
+        self.unchecked_run(plan)
+    }
+
+    /// Returns a new run of `plan` on this engine, without checks.
+    pub(super) fn unchecked_run(&self, plan: Plan) -> Run<()> {
         let plan = Arc::new(plan);
         let mut world = World::new(
             plan.clone(),

@@ -167,6 +167,11 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) quorum_audits: u64,
     /// The number of forks made by fencing audits.
     pub(super) fencing_audits: u64,
+    /// The number of replicas that replica audits have asked.
+    pub(super) audited_replicas: u64,
+    /// Whether such an audit could not compare the local states.
+    pub(super) has_incomparable_states: bool,
+    pub(super) next_quiet_audit: Instant,
     /// The number of times that a disk was inspected for leaked files.
     pub(super) leak_inspections: u64,
     /// The number of keys read successfully by the final reads.
@@ -244,6 +249,9 @@ impl<J: TestOracle> Run<J> {
             events_at_this_instant: 0,
             quorum_audits: 0,
             fencing_audits: 0,
+            audited_replicas: 0,
+            has_incomparable_states: false,
+            next_quiet_audit: Instant(0),
             leak_inspections: 0,
             keys_read: 0,
             fault_phase_deliveries: 0,
@@ -496,7 +504,7 @@ impl<J: TestOracle> Run<J> {
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
     pub(super) fn check_for_failure(&self) -> StepResult {
         check_runner(&self.world)?;
-        self.check_halts()?;
+        self.check_halts_in(&self.world)?;
         if let Some(reason) = &self.world.lock_checker().violation
             && self.check_filter.is_enabled(MUTUAL_EXCLUSION)
         {
@@ -596,8 +604,8 @@ impl<J: TestOracle> Run<J> {
     }
 
     /// Fails if a replica halted or reported corruption, and no injected fault explains it.
-    pub(super) fn check_halts(&self) -> StepResult {
-        let Some(halt) = self.world.unexplained_halt() else {
+    pub(super) fn check_halts_in(&self, world: &ObservedWorld<J>) -> StepResult {
+        let Some(halt) = world.unexplained_halt() else {
             return Ok(());
         };
         if !self.check_filter.is_enabled(UNEXPLAINED_HALT) {
@@ -605,7 +613,7 @@ impl<J: TestOracle> Run<J> {
         }
         let UnexplainedHalt { node, reason, .. } = halt;
         let text = FailureReason::text(reason);
-        let reason = if self.world.injected_faults().copy_lost(*node) {
+        let reason = if world.injected_faults().copy_lost(*node) {
             halt_despite_copy(*node, text)
         } else if halt.damaged {
             false_corruption(*node, text)

@@ -77,6 +77,10 @@ pub(super) struct AuditState {
     pub sampling: AuditSampling,
     /// Whether an acknowledgement was picked for the last-quorum audit.
     pub quorum_audit_due: bool,
+    /// The replica that the quorum of that audit must include.
+    pub audited_replica: Option<Node>,
+    /// The number of coming fsyncs of each replica that `audit` has selected.
+    pub syncs_due: [u8; REPLICAS_MAX as usize],
     /// A server that has just got an old copy of its disk, and a quorum that needs its vote.
     pub old_copy_due: Option<(Node, Vec<Node>)>,
     /// Whether the end of a fault was picked for the recovery audit.
@@ -109,6 +113,18 @@ impl AuditState {
             FAULT_ENDS_PER_AUDIT
         };
         self.recovery_audit_due = recovery_audit::draw(config, now, 0).is_multiple_of(one_in);
+    }
+
+    pub const fn on_sync(&mut self, node: Node) {
+        let due = &mut self.syncs_due[node.0 as usize];
+        if *due > 0 {
+            *due -= 1;
+            self.audit_with(node);
+        }
+    }
+
+    pub const fn audit_with(&mut self, node: Node) {
+        (self.quorum_audit_due, self.audited_replica) = (true, Some(node));
     }
 
     /// Notes that `node` reads a corrupt sector.

@@ -72,7 +72,7 @@ pub(super) struct Clients {
     /// One bit for each machine that is missing from the clients' address list. A client still uses
     /// such a machine if it was redirected there or has been served there.
     pub unlisted: u16,
-    /// The only target of the script's next operation, and its read mode.
+    /// The only target of the next operation of the script or an audit, and its read mode.
     pub route: Option<(Node, Option<ReadMode>)>,
     /// The number of requests that the workload has started.
     begun: u32,
@@ -208,8 +208,8 @@ impl Clients {
         let client = spec.client.0;
         let state = &mut self.each[usize::from(client)];
         let mut request = Request::new(spec, state.next_scripted(), process, ctx.now);
-        let is_scripted = matches!(request.purpose, Purpose::Script(_));
-        if let Some((node, mode)) = self.route.take_if(|_| is_scripted) {
+        let is_routed = matches!(request.purpose, Purpose::Script(_) | Purpose::Audit);
+        if let Some((node, mode)) = self.route.take_if(|_| is_routed) {
             request.only_to = Some(node);
             request.read_mode = mode.map(|mode| self.weak_reads.at_newest_position(mode));
         }
@@ -281,6 +281,14 @@ impl Clients {
     pub fn open_for(&self, purpose: Purpose) -> usize {
         let requests = self.each.iter().flat_map(|state| &state.requests);
         requests.filter(|it| it.purpose == purpose).count()
+    }
+
+    /// Returns whether an open request goes only to `node`.
+    pub fn awaits(&self, node: Node) -> bool {
+        self.each
+            .iter()
+            .flat_map(|state| &state.requests)
+            .any(|request| request.only_to == Some(node))
     }
 
     /// Returns the number of clients, including those that are reserved for checks.

@@ -1,7 +1,9 @@
 //! The inputs of a run, which stay fixed while it executes.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use regex_lite::Regex;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
 use synod_adapter::internal::Platform;
@@ -11,10 +13,12 @@ use synod_adapter::time::Span;
 use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
 use synod_scenario::fault::{Fault, Partition};
+use synod_scenario::internal::ObservedTrigger;
 use synod_scenario::kinds::Trait;
 use synod_scenario::plan::{Plan, Verb};
 
 use super::quorum_audit;
+use super::triggers::observed_triggers;
 
 /// The plan, the system under test and its settings. Cheap to clone.
 #[derive(Clone)]
@@ -29,6 +33,8 @@ pub(super) struct RunConfig {
     pub payloads: Option<Payloads>,
     newest_version: u32,
     pub platform: Platform,
+    /// The compiled pattern of each `when.logs` of the plan.
+    pub log_patterns: Arc<BTreeMap<String, Regex>>,
     pub setup: Arc<Setup>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
@@ -44,7 +50,12 @@ impl RunConfig {
     pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
         let restores_copies = plan.faults().any(|it| it.definition().has(Trait::OptIn));
         let reader = subject.reader().filter(|_| restores_copies);
+        let patterns = observed_triggers(&plan).filter_map(|trigger| match trigger {
+            ObservedTrigger::Logs(pattern) => Some((pattern.to_owned(), Regex::new(pattern).ok()?)),
+            _ => None,
+        });
         Self {
+            log_patterns: Arc::new(patterns.collect()),
             boot_announcement: reader.and_then(|it| it.boot_announcement()),
             audit_plan: Arc::new(quorum_audit::plan(&plan)),
             follows_membership: plan.follows_membership(),
@@ -84,6 +95,7 @@ impl RunConfig {
             payloads: self.payloads.clone(),
             newest_version: self.newest_version,
             platform: self.platform,
+            log_patterns: self.log_patterns.clone(),
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             boot_announcement: None,
@@ -123,6 +135,11 @@ impl RunConfig {
     /// Returns whether `node` is a spare that is off until it is added.
     pub fn starts_off(&self, node: Node) -> bool {
         self.platform.has_admin_tasks() && !self.is_founder(node)
+    }
+
+    /// Returns whether the plan has `cluster.warm-up`.
+    pub fn awaits_service(&self) -> bool {
+        self.plan.script.iter().any(|step| matches!(&step.verb, Verb::Inject { fault, .. } if fault.definition().has(Trait::AwaitsService)))
     }
 
     pub fn is_founder(&self, node: Node) -> bool {

@@ -116,8 +116,10 @@ impl FaultInjector<'_, '_> {
                 | Operation::RaiseToInstalledVersion
                 | Operation::Transfer
                 | Operation::Burst(_)
+                | Operation::Traffic(..)
                 | Operation::Lock(_)
                 | Operation::Quiesce
+                | Operation::Maintenance(_)
                 | Operation::Preload
                 | Operation::Route(..) => return true,
                 Operation::WriteDisk(node, ..) => vec![*node],
@@ -138,7 +140,15 @@ impl FaultInjector<'_, '_> {
             let (ctx, clients) = (&mut cluster.ctx, &mut cluster.clients);
             match request {
                 Operation::Burst(burst) => {
-                    clients.start_burst(ctx, &mut cluster.network, number, burst)
+                    clients.start_burst(ctx, &mut cluster.network, number, burst, None)
+                }
+                Operation::Traffic(burst, traffic) => {
+                    clients.start_burst(ctx, &mut cluster.network, number, burst, Some(traffic))
+                }
+                Operation::Maintenance(name) => {
+                    for node in nodes {
+                        cluster.request_maintenance(*node, name.as_deref(), number);
+                    }
                 }
                 Operation::Lock(ttl) => locks::start(cluster, number, ttl),
                 Operation::Preload => clients.preload(ctx, &mut cluster.network, number),
@@ -218,6 +228,24 @@ impl FaultInjector<'_, '_> {
                 disks.corrupt_disk(node, &request, number, Effect::SectorError);
             }
             Operation::MisdirectWrite => cluster.machines[node].disk.set_misdirecting(Some(number)),
+            Operation::Audit(0) => {
+                if cluster.clients.acknowledged > 0 {
+                    cluster.audits.audit_with(node);
+                    fault.count(
+                        &mut cluster.ctx,
+                        node,
+                        format_args!("a copy of the run loses power"),
+                    );
+                }
+            }
+            Operation::Audit(count) => {
+                cluster.audits.syncs_due[usize::from(node.0)] = *count;
+                fault.count(
+                    &mut cluster.ctx,
+                    node,
+                    format_args!("copies of the run lose power after its next {count} fsyncs"),
+                );
+            }
             Operation::EraseDisk => cluster.lifecycle().lose_disk(node, number),
             Operation::Diverge => divergence::inject(cluster, node, number),
             Operation::Reformat => reformat::inject(self, node, number),
@@ -227,6 +255,7 @@ impl FaultInjector<'_, '_> {
                     .insert(node, old_copies::current_boot(cluster, node));
             }
             Operation::JumpClock(by) => {
+                cluster.trackers.answers.on_disturbance();
                 let machine = &mut cluster.machines[node];
                 machine.jumped |= machine.clock.jump(cluster.ctx.now, *by);
             }

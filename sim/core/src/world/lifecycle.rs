@@ -32,6 +32,8 @@ use crate::watchdog;
 
 /// A crash during recovery occurs after fewer disk operations than this, or when the recovery ends.
 const RECOVERY_OPERATIONS: u64 = 40;
+/// The pause before the restart of a new member that keeps exiting doubles at most this often.
+const RESTART_DOUBLINGS_MAX: u8 = 3;
 
 /// The purpose for which a disk is formatted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,6 +79,7 @@ impl<'o> Lifecycle<'_, 'o> {
             durability.booted(node);
         }
         self.instrumentation.on_boot(node);
+        self.trackers.answers.on_disturbance();
         self.storage_checks.injected.on_boot(node);
         self.storage_checks.refresh(node, &machine.disk);
 
@@ -115,8 +118,12 @@ impl<'o> Lifecycle<'_, 'o> {
                     node,
                     fault: HEAL_RESTART,
                 };
-                self.ctx
-                    .schedule_after(self.config.min_election_timeout(), boot);
+                let doublings = &mut self.machines[node].restart_doublings;
+                self.ctx.schedule_after(
+                    Span(self.config.min_election_timeout().0 << *doublings),
+                    boot,
+                );
+                *doublings = RESTART_DOUBLINGS_MAX.min(*doublings + 1);
             }
             (true, DiskIdentity::Void | DiskIdentity::Leaving) => {}
             _ => self.check_halt(node, reason, damaged),
@@ -337,6 +344,7 @@ impl<'o> Lifecycle<'_, 'o> {
         });
         machine.state = State::Down;
         machine.gave_up = false;
+        machine.restart_doublings = 0;
         if role == DiskRole::NewMember {
             self.storage_checks
                 .injected

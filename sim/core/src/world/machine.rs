@@ -93,6 +93,10 @@ pub(crate) struct Machine {
     pub commands: VecDeque<Command>,
     /// The `transfer` and `snapshot` programs that run on a server's machine, oldest first.
     pub admin_programs: Vec<(AdminCommand, FaultNumber)>,
+    /// Whether the process has had a disk error since it last acknowledged a write.
+    pub has_error_since_ack: bool,
+    /// How often the pause before a restart has doubled, because the new member exits until it has joined.
+    pub restart_doublings: u8,
     /// The duration of each step: zero, except under a `slow-cpu` fault.
     pub step_time: Span,
     /// The step in progress, whose input is the first in the inbox.
@@ -146,6 +150,8 @@ impl Machine {
             inbox: VecDeque::new(),
             commands: VecDeque::new(),
             admin_programs: Vec::new(),
+            has_error_since_ack: false,
+            restart_doublings: 0,
             step_time: Span(0),
             busy: None,
             downed_by: Vec::new(),
@@ -258,6 +264,7 @@ impl Machine {
         self.inbox.clear();
         self.commands.clear();
         self.admin_programs.clear();
+        self.has_error_since_ack = false;
         self.busy = None;
         self.paused_by.clear();
         self.comes_back = false;

@@ -15,6 +15,7 @@ use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
 use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::kinds::Trait;
 use synod_scenario::plan::script::Script;
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
@@ -167,8 +168,18 @@ impl ScriptCursor {
 
     /// Returns whether the current step prepares the run, so that faults and the workload wait.
     pub fn is_preparing(&self, plan: &Plan) -> bool {
-        let verb = plan.script.get(self.at).map(|step| &step.verb);
-        matches!(verb, Some(Verb::Inject { fault, .. }) if fault.definition().prepares_run())
+        let kinds = plan
+            .script
+            .iter()
+            .skip(self.at)
+            .map_while(|step| match &step.verb {
+                Verb::Inject { fault, .. } => Some(fault.definition()),
+                _ => None,
+            });
+        // A warm-up has ended before the script starts.
+        kinds
+            .take_while(|kind| kind.prepares_run())
+            .any(|kind| !kind.has(Trait::AwaitsService))
     }
 
     /// Returns to the initial state. A failure stays recorded.

@@ -12,7 +12,7 @@ use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
 
 use super::clients::checks::ClientChecks;
-use super::clients::client::Purpose;
+use super::clients::client::{Purpose, RequestParameters};
 use super::clients::workload::Keys;
 use super::cluster::Cluster;
 use super::config::RunConfig;
@@ -100,14 +100,14 @@ impl<'o> DynSimulation<'o> {
             let boot = ScheduledEvent::Boot { node, fault };
             cluster.ctx.queue.push(Instant(0), boot);
         }
-        if cluster.config.platform.has_startup {
+        if cluster.config.platform.has_startup || cluster.config.awaits_service() {
             cluster.nemesis.phase = RunPhase::Startup;
         } else {
             self.start_plan();
         }
     }
 
-    /// Starts the plan once every founder has finished its startup, or one has halted.
+    /// Starts the plan once every founder has finished its startup and the warm-up is over, or one has halted.
     fn check_startup(&mut self) {
         let Cluster {
             config, machines, ..
@@ -118,14 +118,37 @@ impl<'o> DynSimulation<'o> {
                 .operating_system()
                 .is_none_or(|system| system.is_starting())
         };
-        if has_halted
-            || !config
+        if !has_halted
+            && config.platform.has_startup
+            && config
                 .replicas()
                 .filter(|node| config.is_founder(*node))
                 .any(is_starting)
         {
+            return;
+        }
+        if has_halted || !config.awaits_service() || self.is_warm() {
             self.start_plan();
         }
+    }
+
+    /// Starts the read of the warm-up, unless it is open. Returns whether it has ended.
+    fn is_warm(&mut self) -> bool {
+        let cluster = &mut self.cluster;
+        if cluster.clients.open_for(Purpose::Audit) > 0 {
+            return false;
+        }
+        let has_ended = cluster.clients.finished.pop().is_some();
+        let Some(key) = cluster.clients.audit_keys().pop().filter(|_| !has_ended) else {
+            return true;
+        };
+        cluster.submit(RequestParameters::read(
+            self.client_checks.script_reader(),
+            key,
+            Purpose::Audit,
+            cluster.config.plan.heal.progress_within,
+        ));
+        false
     }
 
     /// Schedules the faults, the script and the workload. The times of the plan count from now.

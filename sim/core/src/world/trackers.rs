@@ -4,9 +4,11 @@
 //! instrumentation events, so a run is the same with and without them.
 
 pub(super) mod accepts;
+mod answers;
 pub(super) mod durability;
 pub(super) mod leaders;
 pub(super) mod observations;
+mod rarity;
 mod requests;
 mod sometimes;
 pub(super) mod stalls;
@@ -17,12 +19,15 @@ use synod_adapter::membership::Configuration;
 use synod_adapter::process::{Acknowledgement, ClientReply};
 use synod_adapter::time::{Instant, Span};
 use synod_port::files::FileName;
+use synod_scenario::internal::ObservedTrigger::{RareDiskOperation, RareLogLine};
 use synod_scenario::message_kinds::{FROM_CANDIDATE, FROM_NEW_LEADER, TO_CANDIDATE, TO_NEW_LEADER};
 
 use self::accepts::AcceptTracker;
+use self::answers::AnswerTracker;
 use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
 use self::observations::ObservationTracker;
+use self::rarity::RarityTracker;
 use self::requests::RequestTracker;
 use self::sometimes::SometimesTracker;
 use self::stalls::StallTracker;
@@ -30,6 +35,7 @@ use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
 use super::recovery_audit::Participation;
+use super::triggers::observed_triggers;
 
 /// The trackers of a run. The costly ones exist only if something uses them.
 #[derive(Clone)]
@@ -40,6 +46,9 @@ pub(super) struct Trackers {
     pub requests: RequestTracker,
     pub sometimes: SometimesTracker,
     pub stalls: StallTracker,
+    pub answers: AnswerTracker,
+    /// Present if a trigger waits for a rare event.
+    pub rarity: Option<RarityTracker>,
     pub observations: ObservationTracker,
     /// The other trackers have copies of this.
     pub voters: BallotVoters,
@@ -64,6 +73,10 @@ impl Trackers {
             requests: RequestTracker::default(),
             sometimes: SometimesTracker::default(),
             stalls: StallTracker::new(config),
+            answers: AnswerTracker::default(),
+            rarity: observed_triggers(&config.plan)
+                .any(|trigger| matches!(trigger, RareDiskOperation | RareLogLine))
+                .then(RarityTracker::default),
             observations: ObservationTracker::default(),
             accepts: None,
             durability: None,

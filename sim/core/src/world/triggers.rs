@@ -8,6 +8,7 @@ use synod_adapter::time::Instant;
 use synod_port::files::{DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
+use synod_scenario::internal::ObservedTrigger;
 use synod_scenario::kinds::Trait;
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK, includes_kind, includes_role};
 use synod_scenario::plan::{Plan, Step, Verb};
@@ -51,7 +52,13 @@ impl TriggerMatcher<'_> {
             // An acknowledgement binds the replica only once it has left.
             let is_write_ack =
                 matches!((trigger, output), (Trigger::Send(_), Output::Reply { .. }));
-            (index + usize::from(is_write_ack), buffered.len())
+            // The event log should show the line that has fired a trigger.
+            let is_line = matches!(output, Output::Note(_))
+                && matches!(
+                    ObservedTrigger::of(trigger),
+                    Some(ObservedTrigger::Logs(_) | ObservedTrigger::RareLogLine)
+                );
+            (index + usize::from(is_write_ack || is_line), buffered.len())
         }))
     }
 
@@ -63,8 +70,8 @@ impl TriggerMatcher<'_> {
         (index, output): (usize, &Output),
         trigger: &Trigger,
     ) -> bool {
-        if let Some(name) = trigger.sometimes() {
-            return index == 0 && self.trackers.sometimes.is_fresh(node, name);
+        if let Some(observed) = ObservedTrigger::of(trigger) {
+            return self.matches_observed(node, (index, output), observed);
         }
         match (trigger, output) {
             (Trigger::Send(kinds), Output::Send { to, bytes }) => {
@@ -78,15 +85,7 @@ impl TriggerMatcher<'_> {
                         && roles().is_some_and(|roles| includes_role(kinds, roles))
             }
             (Trigger::Send(kinds), Output::Reply { bytes, .. }) => {
-                let reply = || self.config.subject.dialect().reply(bytes);
-                includes_role(kinds, &[WRITE_ACK])
-                    && matches!(
-                        reply(),
-                        Some(ClientReply::Done {
-                            result: Return::Done,
-                            ..
-                        })
-                    )
+                includes_role(kinds, &[WRITE_ACK]) && is_write_ack(self.config, bytes)
             }
             (
                 Trigger::Sync(prefix),
@@ -109,6 +108,15 @@ impl TriggerMatcher<'_> {
                 let accepts = self.trackers.accepts.as_ref();
                 accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
+            (
+                Trigger::ChangeProposed,
+                Output::Disk {
+                    what: DiskOp::Write { .. },
+                    ..
+                },
+            ) if self.membership.is_command_running => {
+                self.membership.current_leader(self.trackers) == Some(node)
+            }
             (Trigger::ChangeProposed, _) => index == 0 && self.membership.view(node).has_proposed,
             (Trigger::ChangeApplied, _) => index == 0 && self.membership.view(node).has_applied,
             (Trigger::FirstAck, Output::Reply { bytes, .. }) => {
@@ -117,6 +125,49 @@ impl TriggerMatcher<'_> {
             _ => false,
         }
     }
+
+    fn matches_observed(
+        &self,
+        node: Node,
+        (index, output): (usize, &Output),
+        trigger: ObservedTrigger<'_>,
+    ) -> bool {
+        match (trigger, output) {
+            (ObservedTrigger::Sometimes(name), _) => {
+                index == 0 && self.trackers.sometimes.is_fresh(node, name)
+            }
+            (ObservedTrigger::Logs(pattern), Output::Note(line)) => self
+                .config
+                .log_patterns
+                .get(pattern)
+                .is_some_and(|regex| regex.is_match(line)),
+            (ObservedTrigger::RareDiskOperation, Output::Disk { .. })
+            | (ObservedTrigger::RareLogLine, Output::Note(_)) => self
+                .trackers
+                .rarity
+                .as_ref()
+                .is_some_and(|rarity| rarity.is_rare(output)),
+            (ObservedTrigger::AckAfterDiskError, Output::Reply { bytes, .. }) => {
+                self.machines[node].has_error_since_ack && is_write_ack(self.config, bytes)
+            }
+            _ => false,
+        }
+    }
+}
+
+pub(super) fn observed_triggers(plan: &Plan) -> impl Iterator<Item = ObservedTrigger<'_>> {
+    plan.faults()
+        .filter_map(|fault| ObservedTrigger::of(fault.trigger()?))
+}
+
+pub(super) fn is_write_ack(config: &RunConfig, reply: &[u8]) -> bool {
+    matches!(
+        config.subject.dialect().reply(reply),
+        Some(ClientReply::Done {
+            result: Return::Done,
+            ..
+        })
+    )
 }
 
 impl Nemesis {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::internal::OperatingSystem;
+use synod_adapter::internal::{OperatingSystem, Platform};
 use synod_adapter::process::{Setup, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::internal::LockChecker;
@@ -41,6 +41,7 @@ use super::quorum_audit::requests::AuditRound;
 use super::quorum_audit::{self, QuorumReadResult};
 use super::recovery_audit::fork::RecoveryFork;
 use super::recovery_audit::{self, RecoveryStall};
+use super::replica_audit::{self, Finding, Occasion, ReplicaFork};
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
@@ -163,6 +164,10 @@ impl<O: Observer> World<O> {
     #[must_use]
     pub const fn subject(&self) -> &'static dyn Subject {
         self.sim.cluster.config.subject
+    }
+
+    pub(crate) const fn platform(&self) -> &Platform {
+        &self.sim.cluster.config.platform
     }
 
     /// Returns the settings with which processes are created.
@@ -713,6 +718,11 @@ impl<O: Observer> World<O> {
         std::mem::replace(&mut self.sim.cluster.audits.quorum_audit_due, false)
     }
 
+    /// Returns the replica that the next audited quorum must include, if there is one.
+    pub(crate) const fn take_audited_replica(&mut self) -> Option<Node> {
+        self.sim.cluster.audits.audited_replica.take()
+    }
+
     pub(crate) const fn take_old_copy_audit(&mut self) -> Option<(Node, Vec<Node>)> {
         self.sim.cluster.audits.old_copy_due.take()
     }
@@ -821,6 +831,28 @@ impl<O: Observer> World<O> {
         within: Span,
     ) -> Option<RecoveryStall> {
         RecoveryFork::start(&mut self.sim, core, description).run(&mut self.sim, within)
+    }
+}
+
+/// The [replica audit](super::replica_audit).
+impl<O: Observer> World<O> {
+    pub(crate) fn settled_replicas(&self) -> Vec<Node> {
+        replica_audit::settled_replicas(self.cluster())
+    }
+
+    /// Audits `nodes` in this fork.
+    pub(crate) fn audit_replicas(
+        &mut self,
+        nodes: &[Node],
+        occasion: Occasion,
+        within: Span,
+        description: &str,
+    ) -> Option<Finding> {
+        let sim = self.sim_mut();
+        sim.cluster.start_fork(nodes, description);
+        let finding = ReplicaFork { sim, nodes, within }.run(occasion);
+        self.close_clients();
+        finding
     }
 }
 

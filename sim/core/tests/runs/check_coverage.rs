@@ -216,6 +216,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
             EXPECTATION,
             OPERATOR,
             MUTUAL_EXCLUSION,
+            REPLICA_AUDIT,
             UNEXPLAINED_HALT,
             FENCING_AUDIT,
         ]

@@ -1,11 +1,13 @@
 //! Sends RESP and HTTP requests on connections within the replica's machine. A connection has one
 //! request at a time, and is reused once that is answered.
 
+use std::sync::Arc;
+
 use nix::errno::Errno::EAGAIN;
 use synod_adapter::internal::Observation;
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
-use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Session, Span};
+use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Return, Session, Span};
 
 use super::meaning::{self, Meaning};
 use super::observations::{self, SHOWN_CHARACTERS};
@@ -26,6 +28,8 @@ const REPLY_MAX: usize = 16 << 20;
 enum Origin {
     Client(Client, u64, Action),
     Lock(LockRequest),
+    /// A `local-get` of this key.
+    LocalRead(Arc<[u8]>),
 }
 
 impl Origin {
@@ -33,7 +37,7 @@ impl Origin {
     const fn client(&self) -> Option<(Client, u64)> {
         match self {
             Self::Client(client, sequence, _) => Some((*client, *sequence)),
-            Self::Lock(_) => None,
+            Self::Lock(_) | Self::LocalRead(_) => None,
         }
     }
 }
@@ -133,6 +137,14 @@ impl Connections {
         ));
     }
 
+    pub fn read_locally(&mut self, net: &mut Network, keys: Vec<Arc<[u8]>>) {
+        for key in keys {
+            if let Some(request) = request::of_local_read(self.rules, address_of(net.node), &key) {
+                self.send(net, Origin::LocalRead(key), request);
+            }
+        }
+    }
+
     /// Sends `request`, or returns `false` if the server does not listen.
     fn send(&mut self, net: &mut Network, origin: Origin, request: request::Request) -> bool {
         let Some(socket) = self.connect(net, origin.client().map(|it| it.0), request.bytes.len())
@@ -229,11 +241,31 @@ impl Connections {
                             .push(observations::unrecognised(&reply.status, &reply.body)),
                     }
                 }
-                (Origin::Lock(_), None) => {}
+                (Origin::LocalRead(key), Some(reply)) => self
+                    .observations
+                    .extend(local_value(self.rules, key, reply)),
+                (_, None) => {}
             }
             false
         });
         has_news
+    }
+}
+
+fn local_value(rules: &ClientRules, key: &[u8], reply: &reply::Reply) -> Option<Observation> {
+    match meaning::of_local_read(rules, reply) {
+        Meaning::Done(Return::Value(value)) => Some(Observation::LocalState(
+            format!("key {}", key.escape_ascii()),
+            value.map_or(String::new(), |value| value.escape_ascii().to_string()),
+        )),
+        Meaning::Unrecognised | Meaning::NoValue => Some(Observation::CommandEnded(
+            "client.local-get".to_owned(),
+            Err(format!(
+                "gets {:.SHOWN_CHARACTERS$}",
+                printable(reply.text().as_bytes())
+            )),
+        )),
+        _ => None,
     }
 }
 

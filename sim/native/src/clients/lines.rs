@@ -166,7 +166,10 @@ impl LineChannel {
         out.push(
             match decode_reply(&body, |name| self.replica_named(name)).ok()? {
                 Some(reply) => client_codec::reply(client, &reply),
-                None => note(&format!("(reply to {client})"), body.to_string().as_bytes()),
+                None => {
+                    self.observations.push(Observation::IndefiniteReply);
+                    note(&format!("(reply to {client})"), body.to_string().as_bytes())
+                }
             },
         );
         Some(())

@@ -7,7 +7,7 @@ use synod_adapter::server::{LockAction, TaskOutcome};
 use synod_adapter::{Action, Refusal, Return};
 
 use super::reply::Reply;
-use crate::server_file::{ClientRules, Encoding, OperationName, Pattern};
+use crate::server_file::{ClientRules, Encoding, OperationName, OperationRules, Pattern};
 
 /// The first character of a reply that reports success by default.
 const SUCCESS: [char; 4] = ['2', '+', ':', '$'];
@@ -25,7 +25,20 @@ pub(super) enum Meaning {
 }
 
 pub(super) fn of(rules: &ClientRules, action: &Action, reply: &Reply) -> Meaning {
-    let Some(operation) = rules.of(OperationName::of(action)) else {
+    by_rules(rules, rules.of(OperationName::of(action)), action, reply)
+}
+
+pub(super) fn of_local_read(rules: &ClientRules, reply: &Reply) -> Meaning {
+    by_rules(rules, rules.local_get.as_ref(), &Action::Get, reply)
+}
+
+fn by_rules(
+    rules: &ClientRules,
+    operation: Option<&OperationRules>,
+    action: &Action,
+    reply: &Reply,
+) -> Meaning {
+    let Some(operation) = operation else {
         return Meaning::Unrecognised;
     };
     let text = reply.text();

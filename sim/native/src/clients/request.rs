@@ -52,6 +52,12 @@ pub(super) fn of_call(
     )
 }
 
+pub(super) fn of_local_read(rules: &ClientRules, host: Ipv4Addr, key: &[u8]) -> Option<Request> {
+    encode(rules, host, rules.local_get.as_ref()?, 0, &|_| {
+        text(rules, key)
+    })
+}
+
 /// Like [`of_call`], for a server whose clocks have `clock_speed`.
 pub(super) fn of_lock(
     rules: &ClientRules,

@@ -10,6 +10,8 @@ pub(crate) const MIB_PER_BOOT: usize = 256;
 pub(crate) enum Stream {
     Output,
     Error,
+    /// The device for assertions.
+    Assertions,
 }
 
 #[derive(Clone, Default)]

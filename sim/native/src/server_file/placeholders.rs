@@ -11,6 +11,7 @@ use synod_adapter::{Node, Setup, Span};
 
 use super::ServerFile;
 use crate::error::RunnerError;
+use crate::kernel::fs::layout::ASSERTIONS;
 use crate::kernel::fs::{CONFIG, DATA, TEMPORARY};
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::address_of;
@@ -228,5 +229,15 @@ impl<'a> Placeholders<'a> {
             arguments,
             environment,
         })
+    }
+
+    /// Returns the program of `command`. Antithesis' SDKs in it write to the simulator, unless `env` says otherwise.
+    pub fn server_program(&self) -> Result<Program, RunnerError> {
+        let mut program = self.program(&self.file.command)?;
+        program
+            .environment
+            .entry("ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned())
+            .or_insert_with(|| ASSERTIONS.to_owned());
+        Ok(program)
     }
 }

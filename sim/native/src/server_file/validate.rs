@@ -226,6 +226,14 @@ impl Validator<'_> {
             );
             taken.push(name);
         }
+        if let Some(command) = file.maintenance.get("digest") {
+            self.require(
+                false,
+                command.place(),
+                "`digest` is not a maintenance command",
+                "this is a top-level key; move it above the first [table]",
+            );
+        }
         for values in file.options.values() {
             self.require(
                 !values.is_empty(),
@@ -286,7 +294,12 @@ impl Validator<'_> {
         for it in file.join.values().chain(file.upgrade.values()).flatten() {
             used.extend(self.check_placeholders(it, it.place(), &plain));
         }
-        for it in file.operator.all() {
+        for it in file
+            .operator
+            .all()
+            .chain(file.maintenance.values())
+            .chain(&file.digest)
+        {
             self.check_placeholders(it, it.place(), &[&plain[..], &upgrade].concat());
         }
         for it in [&file.command]
@@ -453,6 +466,7 @@ impl Validator<'_> {
         let arguments = ["key", "value", "expected"];
         for (name, rules, count) in [
             ("get", client.get.as_ref(), 1),
+            ("local-get", client.local_get.as_ref(), 1),
             ("put", client.put.as_ref(), 2),
             ("append", client.append.as_ref(), 2),
             ("cas", client.cas.as_ref(), 3),
@@ -550,9 +564,10 @@ impl Validator<'_> {
     }
 
     fn check_replies(&mut self, name: &str, rules: &OperationRules) {
+        let is_read = matches!(name, "get" | "local-get");
         let is_conditional = matches!(name, "cas" | "create");
         for (key, pattern, applies) in [
-            ("absent", &rules.absent, name == "get"),
+            ("absent", &rules.absent, is_read),
             (
                 "mismatch",
                 &rules.mismatch,
@@ -579,7 +594,7 @@ impl Validator<'_> {
         }
         if let Some(pointer) = &rules.value {
             self.require(
-                name == "get" || is_conditional,
+                is_read || is_conditional,
                 pointer.place(),
                 &format!("`value` does not apply to `{name}`"),
                 "remove it",

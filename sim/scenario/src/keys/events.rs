@@ -296,6 +296,46 @@ pub static CONDITION: Table = Table::new(
     },
 );
 
+pub(crate) static LAYER: Table = Table::new(
+    "a key of `[[layer]]`",
+    keys! {
+        /// The share of seeds that have the layer.
+        "chance": super::RATE, required();
+
+        /// The faults, in the order of their starts.
+        ///
+        /// A fault here may not destroy data, or change the members or the versions of the cluster.
+        "step": ValueKind::Tables(&LAYER_STEP);
+    },
+);
+
+static LAYER_STEP: Table = Table::new(
+    "a key of `[[layer.step]]`",
+    concat_keys![
+        keys! {
+            /// The time since the start of the previous step, or of the run. It also passes if the step is left out.
+            ///
+            /// Default: `"0s"`
+            "after": TIME;
+
+            /// The share of the layer's seeds that have the step.
+            ///
+            /// A step without this key is essential. If the cluster is too small for it, or an `adaptive` scenario
+            /// leaves it out for the engine, the whole layer is left out.
+            ///
+            /// Default: `"100%"`
+            "chance": super::RATE;
+
+            /// The duration of the fault, including its wait for a trigger. Ignored for an instantaneous
+            /// fault without a trigger.
+            ///
+            /// Default: `"100ms..2s"`
+            "hold": TIME;
+        },
+        FAULT_KEYS
+    ],
+);
+
 pub static NEMESIS_FAULT: Table = Table::new(
     "a key of `[[nemesis.fault]]` or `[[condition.fault]]`",
     concat_keys![NEMESIS_FAULT_KEYS, FAULT_KEYS],

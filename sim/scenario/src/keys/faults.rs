@@ -21,6 +21,20 @@ pub static WHEN: Table = Table::new(
         /// assertion of this name has held at that replica.
         "sometimes": ValueKind::Text;
 
+        /// Fires when a replica logs a line in which this regular expression matches. The lines are an
+        /// unmodified server's standard output and standard error, or the `Output::Note`s of another engine.
+        /// The built-in engine has no such lines.
+        "logs": ValueKind::Text;
+
+        /// Fires at an event that is rare within the run. An operation or a line is rare if the cluster has
+        /// had it at most once before. Words with a digit do not distinguish file names or lines.
+        ///
+        /// - `disk-operation`: Just before a rare change of a disk, by its kind and its file. `file` does not apply.
+        /// - `log-line`: At a rare line of a replica's log.
+        /// - `ack-after-disk-error`: Just after the first write that a replica acknowledges after its
+        ///   disk has returned an error.
+        "rare": ValueKind::Word(crate::observed_trigger::RARE_WORDS);
+
         /// Fires just before a replica fsyncs a file that has unsynced writes.
         "between": ValueKind::Sequence(&["write", "sync"]);
 
@@ -48,7 +62,8 @@ pub static WHEN: Table = Table::new(
         /// - `first-ack`: The first successful reply to a client after a change of leader. It does
         ///   not fire for the first leader of a run.
         /// - `change-proposed`: A leader's next message or disk operation after the step in which
-        ///   it proposed or recovered a membership change.
+        ///   it proposed or recovered a membership change. In an unmodified server, a leader's
+        ///   write to its disk while the command of a change runs.
         /// - `change-applied`: A replica's first message or disk operation after it has applied a
         ///   membership change.
         "moment": ValueKind::Words(keywords!(Trigger));

@@ -151,16 +151,19 @@ fn samples(key: &Key) -> Vec<String> {
 
 fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
     let file = DeValue::parse(text).unwrap();
-    let table = file.get_ref().as_table().unwrap().clone();
+    let mut table = file.get_ref().as_table().unwrap().clone();
+    crate::layers::Layers::lower(&mut table)?;
     crate::load::deserialize_file(toml::Spanned::new(file.span(), table))
 }
 
 #[test]
 fn serde_structs_have_exactly_the_declared_keys() {
     for (path, table) in all_tables() {
-        // Kinds without a released form are read straight from the key table.
+        // Layers, and kinds without a released form, have no struct.
         let parent = path.0.last().map_or("", |(_, key)| key.name);
-        if qualifiers::added_kinds().any(|kind| kind.key.name == parent) {
+        if qualifiers::added_kinds().any(|kind| kind.key.name == parent)
+            || path.0.first().is_some_and(|(_, key)| key.name == "layer")
+        {
             continue;
         }
         // Serde's error for an unknown field lists the fields of the struct.
@@ -173,7 +176,7 @@ fn serde_structs_have_exactly_the_declared_keys() {
         // The loader drops a reproducer's command.
         keys.retain(|key| !crate::load::RECORDED_KEYS.contains(key));
         // These travel in other keys.
-        keys.retain(|key| !["adaptive", "sometimes"].contains(key));
+        keys.retain(|key| !["adaptive", "sometimes", "logs", "rare", "layer"].contains(key));
         keys.retain(|key| (parent, *key) != ("when", "nth"));
         keys.retain(|key| !qualifiers::lifted_keys(parent).contains(key));
         for kind in qualifiers::added_kinds() {
@@ -348,7 +351,7 @@ fn stating_a_documented_default_does_not_change_the_plan() {
         .collect();
     for (path, table) in all_tables() {
         // The nemesis and the conditions share the tables of their faults with the script.
-        if path.0.len() > 2 && ["nemesis", "condition"].contains(&path.0[0].1.name) {
+        if path.0.len() > 2 && ["nemesis", "condition", "layer"].contains(&path.0[0].1.name) {
             continue;
         }
         for key in table.keys {

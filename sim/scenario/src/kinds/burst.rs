@@ -17,32 +17,27 @@ kinds! {
     "burst": ValueKind::Table(&BURST), action(&["load", "spike", "flood"]) => {
         class: None,
         traits: &[Instantaneous],
-        describe: |fault, _, _| format!(" of {} operations", fault.get::<u32>("operations")),
-        start: |fault, host| host.apply(Operation::Burst(Burst {
-            operations: fault.get("operations"),
-            concurrency: fault.get("concurrency"),
-            hot: fault.get("hot"),
-        })),
-        simpler: |fault| {
-            let halved = |key| fault.with(key, &fault.get::<u32>(key).div_ceil(2));
-            let halves = ["operations", "concurrency"].map(halved);
-            halves.into_iter().filter(|it| it != fault).collect()
-        },
+        describe: describe,
+        start: |fault, host| host.apply(Operation::Burst(burst_of(fault))),
+        simpler: simpler,
     }
 }
+
+pub(super) const AMOUNT: &[Key] = keys! {
+    /// The number of extra operations.
+    "operations": COUNT, required(), bounded(1, 10_000, "a burst has 1 to 10,000 operations");
+
+    /// The number of operations that are open at a time, spread over the clients.
+    ///
+    /// Default: `1`
+    "concurrency": COUNT, bounded(1, 64, "a burst has 1 to 64 open operations");
+};
 
 static BURST: Table = Table::new(
     "a key of `burst`",
     concat_keys![
+        AMOUNT,
         keys! {
-            /// The number of extra operations.
-            "operations": COUNT, required(), bounded(1, 10_000, "a burst has 1 to 10,000 operations");
-
-            /// The number of operations that are open at a time, spread over the clients.
-            ///
-            /// Default: `1`
-            "concurrency": COUNT, bounded(1, 64, "a burst has 1 to 64 open operations");
-
             /// Whether every operation goes to the first key that supports it.
             ///
             /// Default: `false`
@@ -51,3 +46,10 @@ static BURST: Table = Table::new(
         CLUSTER_TRIGGER
     ],
 );
+
+pub(super) fn burst_of(fault: &FaultSpec) -> Burst { Burst { operations: fault.get("operations"), concurrency: fault.get("concurrency"), hot: fault.get("hot") } }
+
+pub(super) fn describe(fault: &FaultSpec, _: &str, _: Clocks) -> String { format!(" of {} operations", fault.get::<u32>("operations")) }
+
+pub(super) fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {
+let halved = |key| fault.with(key, &fault.get::<u32>(key).div_ceil(2)); let halves = ["operations", "concurrency"].map(halved); halves.into_iter().filter(|it| it != fault).collect() }

@@ -8,7 +8,7 @@ kinds! {
     /// A new write often rescues a replica that is stuck. The leader's applied index is sampled after a quarter of
     /// the idle time. Each healed replica must reach it by the end,
     /// or the `progress` check fails. That needs an engine that reports its
-    /// applied entries. Open requests continue.
+    /// applied entries. An unmodified server gets a `replica-audit` in place of the idle time. Open requests continue.
     ///
     /// ```toml
     /// [[step]]

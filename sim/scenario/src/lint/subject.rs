@@ -74,6 +74,7 @@ pub(crate) fn check(
         return Vec::new();
     }
     let mut warnings = missing_features(scenario, subject);
+    warnings.extend(crate::layers::unsupported_steps(scenario, subject));
     let beyond = scenario.network.beyond_contract.as_ref();
     if !beyond.is_some_and(|it| *it.get_ref()) {
         let bounds = widest_bounds(scenario, subject);

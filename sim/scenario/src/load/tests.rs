@@ -5,6 +5,7 @@ mod aliases;
 mod conditions;
 mod extending;
 mod faults;
+mod layers;
 mod length;
 mod log_medium;
 mod matrix;
@@ -81,7 +82,7 @@ fn unknown_action_is_underlined_with_a_suggestion() {
 7 | crsh = { replicas = \"r1\" }
   | ^^^^ not a key of `[[step]]`
   |
-  = help: did you mean `kill`? actions: bit-rot, burst, campaign, clock-drift, clock-jump,";
+  = help: did you mean `kill`? actions: audit, bit-rot, burst, campaign, clock-drift, clock-jump,";
     assert!(message.starts_with(expected), "{message}");
 }
 
@@ -377,7 +378,11 @@ fn step_needs_exactly_one_action() {
     );
     assert_contains(
         &errors("[workload]\n[[step]]\nafter = \"1s\"\n"),
-        &["a step has no action", "x.toml:5:", "add one of: bit-rot"],
+        &[
+            "a step has no action",
+            "x.toml:5:",
+            "add one of: audit, bit-rot",
+        ],
     );
     assert_contains(
         &errors("[workload]\n[nemesis]\nevery = \"1s\"\n[[nemesis.fault]]\nkill = 1\npause = 1\n"),

@@ -74,7 +74,7 @@ fn draw_with_nemesis_entries(
     let allowed = draw_choice(&scenario.budget, PlanKey::Budget, dice);
     let budget = Budget::draw(scenario, replicas, allowed, dice);
     let nodes: Vec<Node> = (0..replicas).map(Node).collect();
-    let (mut heal, end) = phases(scenario, budget.core.clone(), dice);
+    let (mut heal, mut end) = phases(scenario, budget.core.clone(), dice);
     let workload = workload(scenario, heal.at, dice);
     let targets = Targets {
         all: &nodes,
@@ -98,7 +98,9 @@ fn draw_with_nemesis_entries(
     let (mut nemesis, entries) = random.unwrap_or_default();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
     if faults == RandomFaults::Drawn {
-        crate::conditions::draw(scenario, &targets, heal.at, dice, &mut nemesis);
+        let delay = crate::conditions::draw(scenario, &targets, heal.at, dice, &mut nemesis);
+        heal.at += delay;
+        end.time += delay;
     }
     nemesis.sort_by_key(|timed| timed.at);
     let (knobs, network, disk) = (

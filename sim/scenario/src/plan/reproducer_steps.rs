@@ -5,14 +5,13 @@ use std::fmt::Write;
 use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Call};
 
-use synod_reports::markers::SOMETIMES;
-
 use crate::client_step_form::SlotRange;
 use crate::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side, Trigger};
 use crate::fault_spec::{FaultSpec, Value};
 use crate::internal::{is_triggered, split_direction};
 use crate::key_types::ValueKind;
 use crate::message_kinds::ANY;
+use crate::observed_trigger::key_and_value;
 use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, word};
 use crate::plan::script::Script;
 use crate::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
@@ -249,8 +248,8 @@ fn format_trigger(trigger: &Trigger) -> String {
 
 fn format_condition(moment: &Trigger) -> String {
     match moment {
-        Trigger::Send(kinds) => match kinds.first().and_then(|it| it.strip_prefix(SOMETIMES)) {
-            Some(name) => format!("sometimes = {}", quoted(name)),
+        Trigger::Send(kinds) => match kinds.first().and_then(|it| key_and_value(it)) {
+            Some((key, value)) => format!("{key} = {}", quoted(value)),
             None => format!("sends = {}", format_kinds(kinds)),
         },
         Trigger::Sync(file) => {

@@ -1,7 +1,9 @@
 //! Bursts: extra operations of the workload, each of which starts as soon as another has ended.
 
+use synod_adapter::Node;
 use synod_adapter::ids::FaultNumber;
 use synod_scenario::fault::Burst;
+use synod_scenario::internal::Traffic;
 
 use super::Clients;
 use super::client::Request;
@@ -18,18 +20,21 @@ pub(crate) struct BurstShare {
     remaining: u32,
     /// The most operations that may be open at a time.
     concurrency: u32,
-    hot: bool,
+    pub(super) hot: bool,
+    /// `None` for the mix of the workload.
+    pub(super) traffic: Option<Traffic>,
 }
 
 impl Clients {
-    /// Spreads `burst` over the workload's clients. The operations that an earlier burst has not
-    /// started at one of them are dropped, so a cluster that is down collects no backlog.
+    /// Spreads `burst` over the workload's clients. The operations that an earlier burst of its kind has not
+    /// started at one of them do not add to it, so a cluster that is down collects no backlog.
     pub fn start_burst(
         &mut self,
         ctx: &mut Context<'_>,
         network: &mut Network,
         fault: FaultNumber,
         burst: Burst,
+        traffic: Option<Traffic>,
     ) {
         if !self.working {
             return;
@@ -40,11 +45,24 @@ impl Clients {
         let count = u32::try_from(workers.len()).expect("client numbers are u16");
         for (position, client) in (0..).zip(workers) {
             let share = |total: u32| (total + position) / count;
-            self.each[usize::from(client.0)].burst = BurstShare {
+            let new = BurstShare {
                 remaining: share(burst.operations),
                 concurrency: share(burst.concurrency),
                 hot: burst.hot,
+                traffic,
             };
+            let bursts = &mut self.each[usize::from(client.0)].bursts;
+            let kind = |share: &BurstShare| share.traffic.as_ref().map(std::mem::discriminant);
+            match bursts.iter_mut().find(|old| kind(old) == kind(&new)) {
+                Some(old) if traffic.is_some() => {
+                    *old = BurstShare {
+                        remaining: old.remaining.max(new.remaining),
+                        ..new
+                    }
+                }
+                Some(old) => *old = new,
+                None => bursts.push(new),
+            }
             self.work(ctx, network, client.0);
         }
     }
@@ -61,26 +79,48 @@ impl Clients {
             concurrency: PRELOAD_CONCURRENCY,
             hot: false,
         };
-        self.start_burst(ctx, network, fault, burst);
+        self.start_burst(ctx, network, fault, burst, None);
     }
 
     /// Starts as many of the extra operations of `client` as may be open.
     pub(super) fn continue_burst(&mut self, ctx: &mut Context<'_>, client: u16) {
+        for share in 0..self.each[usize::from(client)].bursts.len() {
+            self.continue_share(ctx, client, share);
+        }
+    }
+
+    fn continue_share(&mut self, ctx: &mut Context<'_>, client: u16, share: usize) {
         let index = usize::from(client);
-        while self.working && self.each[index].burst.remaining > 0 {
+        while self.working && self.each[index].bursts[share].remaining > 0 {
             let state = &self.each[index];
-            let open = state.requests.iter().filter(|it| it.is_extra).count();
-            if open >= state.burst.concurrency as usize {
+            let open = state
+                .requests
+                .iter()
+                .filter(|it| it.burst == Some(share))
+                .count();
+            if open >= state.bursts[share].concurrency as usize {
                 return;
             }
-            let Some(request) = self.draw_request(ctx, client, state.burst.hot) else {
+            let Some(mut request) = self.draw_request(ctx, client, state.bursts[share]) else {
                 return;
             };
-            ctx.counters.effects[Effect::Burst as usize] += 1;
             let state = &mut self.each[index];
-            state.burst.remaining -= 1;
+            match state.bursts[share].traffic {
+                None => ctx.counters.effects[Effect::Burst as usize] += 1,
+                Some(Traffic::Writes(_)) => *ctx.counters.named.entry("writes").or_default() += 1,
+                Some(Traffic::Reads) => {
+                    *ctx.counters.named.entry("reads").or_default() += 1;
+                    let turn = (state.bursts[share].remaining + u32::from(client))
+                        % u32::from(ctx.replicas);
+                    request.next = u8::try_from(turn)
+                        .ok()
+                        .filter(|_| self.unlisted & 1 << turn == 0)
+                        .map(Node);
+                }
+            }
+            state.bursts[share].remaining -= 1;
             state.requests.push(Request {
-                is_extra: true,
+                burst: Some(share),
                 ..request
             });
         }

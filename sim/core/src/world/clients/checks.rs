@@ -42,7 +42,7 @@ impl ClientChecks {
     }
 
     /// Returns the client that reads keys for audits.
-    const fn audit_reader(&self) -> Client {
+    pub const fn audit_reader(&self) -> Client {
         Client(self.planned_clients + 1)
     }
 

@@ -121,8 +121,8 @@ pub(crate) struct Request {
     /// 32 random bits that decide whether the acknowledgement is audited.
     pub audit: u64,
     pub on_refusal: OnRefusal,
-    /// Whether the request belongs to a burst, and so occupies no lane.
-    pub is_extra: bool,
+    /// The index of the burst to which the request belongs. Such a request occupies no lane.
+    pub burst: Option<usize>,
     /// The first acknowledgement that a replica sent, whether or not it will arrive.
     pub sent: Option<Outcome>,
 }
@@ -156,7 +156,7 @@ impl Request {
             abandon: false,
             audit: u64::from(u32::MAX),
             on_refusal: spec.on_refusal,
-            is_extra: false,
+            burst: None,
             sent: None,
         }
     }
@@ -247,7 +247,8 @@ pub(crate) struct ClientState {
     /// For each idle lane, the time at which it starts a workload request. A closed loop has one
     /// lane for each request in its pipeline, and an open loop has a single lane.
     pub lanes: Vec<Instant>,
-    pub burst: BurstShare,
+    /// At most one for each kind of [`BurstShare::traffic`].
+    pub bursts: Vec<BurstShare>,
     /// The time of the pending timer.
     pub wake: Option<Instant>,
 }
@@ -270,7 +271,7 @@ impl ClientState {
             favourite: None,
             timeout_doublings: 0,
             lanes: Vec::new(),
-            burst: BurstShare::default(),
+            bursts: Vec::new(),
             wake: None,
         }
     }

@@ -98,7 +98,7 @@ impl Clients {
                 call: request.call,
                 outcome,
             });
-        } else if !self.workload.open && !request.is_extra {
+        } else if !self.workload.open && request.burst.is_none() {
             let think = draw_think_time(ctx, &self.workload, client);
             state.lanes.push(ctx.now + think);
         }

@@ -4,9 +4,11 @@ use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::time::Span;
 use synod_adapter::workload::OperationKind;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
+use synod_scenario::internal::Traffic;
 use synod_scenario::plan::Workload;
 
 use super::Clients;
+use super::bursts::BurstShare;
 use super::client::{OnRefusal, Purpose, Request, RequestParameters};
 use super::workload::Kind;
 use crate::world::context::Context;
@@ -74,7 +76,7 @@ impl Clients {
                 // A closed loop gets the lane back when the request ends.
                 state.lanes.swap_remove(lane);
             }
-            let Some(request) = self.draw_request(ctx, client, false) else {
+            let Some(request) = self.draw_request(ctx, client, BurstShare::default()) else {
                 return self.stop();
             };
             self.begun += 1;
@@ -82,20 +84,25 @@ impl Clients {
         }
     }
 
-    /// Draws the next request of `client`, on the hot key if `hot` is set. Returns `None` if the
+    /// Draws the next request of `client`, as a part of `burst`. Returns `None` if the
     /// workload has no keys or no operations with a weight.
     pub(super) fn draw_request(
         &mut self,
         ctx: &mut Context<'_>,
         client: u16,
-        hot: bool,
+        burst: BurstShare,
     ) -> Option<Request> {
         let number = self.each[usize::from(client)].next_of_workload();
         let label = |topic| StreamKey::of(topic, client);
         let choices = &mut *ctx.choices;
         choices.about(DecisionTarget::Request(client, number));
         let mut drawn = self.keys.draw(&self.workload, client, choices)?;
-        if hot {
+        match burst.traffic {
+            Some(Traffic::Reads) => drawn.kind = Kind::Get,
+            Some(Traffic::Writes(_)) => drawn = self.keys.first_write(drawn.key),
+            None => {}
+        }
+        if burst.hot {
             drawn.key = self.keys.hot_key(drawn.key);
         }
         let (original, preloaded) = (drawn, self.keys_to_preload.next());
@@ -122,6 +129,9 @@ impl Clients {
                 let mut call = self.keys.call(original, process, self.values, last_seen);
                 self.variations
                     .apply(&mut call.action, last_seen, client, choices);
+                if let Some(Traffic::Writes(bytes)) = burst.traffic {
+                    self.variations.pad(&mut call.action, bytes as usize);
+                }
                 // A preload discards that call and uses its own random stream. The client's stream
                 // thus advances equally with and without the preload, which shrinking relies on.
                 if preloaded.is_some() {

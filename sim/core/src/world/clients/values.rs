@@ -74,6 +74,15 @@ impl ValueVariations {
         }
     }
 
+    /// Lengthens the value of a put to `length` bytes, or to the longest that fits.
+    pub fn pad(&self, action: &mut Action, length: usize) {
+        if let Action::Put(value) = action {
+            let mut bytes = value.to_vec();
+            bytes.resize(length.min(self.longest).max(bytes.len()), FILLER);
+            *value = bytes.into();
+        }
+    }
+
     fn draw_length(&self, stream: StreamKey, choices: &mut dyn DecisionSource) -> usize {
         let unit = self.units[choices.pick(stream, self.units.len())];
         let multiple = 1 + choices.pick(stream, (self.longest / unit).min(MULTIPLE_MAX));

@@ -4,9 +4,11 @@
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::MachineTask;
 use synod_adapter::membership::{CommandResult, OperatorCommand};
 use synod_adapter::process::Input;
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
+use synod_scenario::choices::Topic;
 
 use super::DynCluster;
 use crate::world::counters::Effect;
@@ -46,6 +48,10 @@ impl DynCluster<'_> {
                 return self.step(node, Input::Snapshot);
             }
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
+            Command::Maintenance(name, fault) => {
+                self.trackers.answers.on_disturbance();
+                return self.start_task(node, MachineTask::Maintenance(name, fault));
+            }
             Command::Task(task) => return self.step(node, Input::Task(&task)),
             Command::Operator(index, fault) => {
                 return self.step_tracked_request(node, index, fault);
@@ -62,6 +68,28 @@ impl DynCluster<'_> {
             self.trackers.requests.credit(fault);
         } else if effect == Effect::Campaign {
             self.await_leader(fault, node);
+        }
+    }
+
+    /// Sends `node` the maintenance command `name`, or a random one.
+    pub fn request_maintenance(&mut self, node: Node, name: Option<&str>, fault: FaultNumber) {
+        let mut names = self.config.platform.maintenance.to_vec();
+        names.retain(|other| name.is_none_or(|name| name == *other));
+        if !names.is_empty() {
+            let index = self
+                .ctx
+                .draw_for(fault, node, Topic::Operator, names.len() as u64);
+            self.send_command(
+                node,
+                Command::Maintenance(names[usize::try_from(index).unwrap_or(0)], fault),
+            );
+        }
+    }
+
+    pub fn start_task(&mut self, node: Node, task: MachineTask) {
+        if let Some(system) = self.machines[node].operating_system() {
+            system.submit(task);
+            self.step(node, Input::Deadline);
         }
     }
 

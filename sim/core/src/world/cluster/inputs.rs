@@ -17,7 +17,7 @@ use crate::world::faults::old_copies;
 use crate::world::machine::{INBOX_MAX, QueuedInput, SessionChange, SessionNotice, State};
 use crate::world::nemesis::RunPhase;
 use crate::world::nemesis::SCRIPT_RESTART;
-use crate::world::scheduled_event::{Packet, PendingDiskOp, SessionTimer};
+use crate::world::scheduled_event::{OpKind, Packet, PendingDiskOp, SessionTimer};
 
 impl DynCluster<'_> {
     /// Starts a process, unless the replica is running, has halted on corruption, or is down for
@@ -119,9 +119,13 @@ impl DynCluster<'_> {
         let client = packet.to.0 - self.ctx.replicas;
         let (ctx, network) = (&mut self.ctx, &mut self.network);
         let clients = &mut self.clients;
+        self.trackers.answers.on_reply(sender, ctx.now);
         match clients.on_reply(ctx, network, client, sender, &packet.bytes) {
             Completion::None | Completion::WeakRead => {}
-            Completion::AtLeader => self.trackers.leaders.answered(sender),
+            Completion::AtLeader => {
+                self.trackers.leaders.answered(sender);
+                self.trackers.answers.on_result(sender, ctx.now);
+            }
             Completion::ReplicaRead => {
                 if self.trackers.leaders.latest() != Some(sender) {
                     self.ctx.count_milestone(Milestone::FollowerRead);
@@ -220,6 +224,9 @@ impl DynCluster<'_> {
             windows.completed(node, op.id);
         }
         let result = self.disk_io().complete(&op);
+        if matches!(op.kind, OpKind::Sync | OpKind::SyncNames) && self.clients.acknowledged > 0 {
+            self.audits.on_sync(node);
+        }
         if self.audits.is_targeted() && result.is_ok() && self.disk_io().syncs_names(&op) {
             let (checks, disk) = (&mut self.storage_checks, &self.machines[node].disk);
             let is_repaired = checks.refresh(node, disk);

@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use synod_adapter::DiskError;
 use synod_adapter::assert::collector;
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Member;
@@ -22,7 +23,7 @@ use crate::world::lend;
 use crate::world::lifecycle::pending_crashes::TriggeredCrash;
 use crate::world::machine::CrashTrigger;
 use crate::world::operator::log::DiskIdentity;
-use crate::world::triggers::{TriggerMatcher, matching_stores};
+use crate::world::triggers::{TriggerMatcher, is_write_ack, matching_stores};
 
 /// The reason that the remaining outputs of a step are discarded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -122,6 +123,7 @@ impl DynCluster<'_> {
                 result: Err(error), ..
             } => {
                 machine.io.record_error(error, self.ctx.now);
+                machine.has_error_since_ack |= matches!(error, DiskError::Io | DiskError::NoSpace);
                 None
             }
             _ => None,
@@ -143,7 +145,7 @@ impl DynCluster<'_> {
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
         if let Some(system) = process.operating_system() {
             for observation in system.take_observations() {
-                self.trackers.observations.record(observation);
+                self.trackers.observe(&mut self.ctx, node, observation);
             }
         }
         for evaluation in &collector::end_step() {
@@ -271,9 +273,16 @@ impl DynCluster<'_> {
                     self.environment().on_triggers_fired();
                 }
             }
+            if let Some(rarity) = &mut self.trackers.rarity {
+                rarity.record(&output);
+            }
             match output {
                 Output::Send { to, bytes } => self.outbox().send_message(node, to, bytes),
-                Output::Reply { to, bytes } => self.outbox().send_reply(node, to, bytes),
+                Output::Reply { to, bytes } => {
+                    let has_error = &mut self.machines[node].has_error_since_ack;
+                    *has_error = *has_error && !is_write_ack(&self.config, &bytes);
+                    self.outbox().send_reply(node, to, bytes);
+                }
                 Output::Disk { op, what } => {
                     if let Some((_, crashes)) = self.machines[node].in_recovery() {
                         match &mut crashes.operations_left {

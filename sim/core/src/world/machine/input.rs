@@ -43,6 +43,7 @@ pub(crate) enum Command {
     /// The command at this index of `Operator::commands`.
     Operator(usize, FaultNumber),
     Task(Task),
+    Maintenance(&'static str, FaultNumber),
 }
 
 /// A step that has begun and has not finished.

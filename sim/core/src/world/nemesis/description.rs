@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use synod_adapter::assumptions::Clocks;
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_scenario::fault::{Fault, Trigger};
+use synod_scenario::internal::ObservedTrigger;
 use synod_scenario::internal::is_file_pattern;
 use synod_scenario::value::name;
 
@@ -82,8 +83,16 @@ fn describe_trigger(trigger: &Trigger) -> String {
         pattern if is_file_pattern(pattern) => format!(" of {pattern}"),
         prefix => format!(" of {prefix}*"),
     };
-    if let Some(name) = trigger.sometimes() {
-        return format!("the assertion \"{name}\"");
+    if let Some(observed) = ObservedTrigger::of(trigger) {
+        return match observed {
+            ObservedTrigger::Sometimes(name) => format!("the assertion \"{name}\""),
+            ObservedTrigger::Logs(pattern) => format!("logging \"{pattern}\""),
+            ObservedTrigger::RareDiskOperation => "a rare disk operation".to_owned(),
+            ObservedTrigger::RareLogLine => "a rare log line".to_owned(),
+            ObservedTrigger::AckAfterDiskError => {
+                "the first write-ack after a disk error".to_owned()
+            }
+        };
     }
     match trigger {
         Trigger::Send(kinds) if kinds.is_empty() => "sending any message".to_owned(),

@@ -98,10 +98,12 @@ impl Procedure for AdminOperator {
                 _ => change.attempt(cluster),
             }
         }
+        cluster.membership.is_command_running = change.running.is_some();
         self.change = Some(change);
     }
 
     fn on_outcome(&mut self, cluster: &mut DynCluster<'_>, outcome: TaskOutcome) {
+        cluster.membership.is_command_running = false;
         let Some(mut change) = self.change.take() else {
             return;
         };

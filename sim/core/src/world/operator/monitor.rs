@@ -74,6 +74,8 @@ pub(in crate::world) struct StatusChange {
 pub(in crate::world) struct MembershipMonitor {
     /// Whether the plan uses the operator. If not, no status is read.
     pub is_active: bool,
+    /// Whether the admin command of a change is running.
+    pub is_command_running: bool,
     pub log: MembershipLog,
     pub results: ResultChecker,
     replicas: Vec<ReplicaView>,
@@ -104,6 +106,7 @@ impl MembershipMonitor {
             last_traced: None,
             last_refusal: None,
             next_poll: None,
+            is_command_running: false,
             scripted_transfer: None,
             proposer: None,
             transfer: None,

@@ -8,6 +8,7 @@
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{CrashTiming, Fault};
+use synod_scenario::kinds::Trait;
 use synod_scenario::plan::{EntryDraw, ExpectedOutcome, Verb};
 
 use super::{Phase, Running, ScriptCursor, explanation, is_client_visible, quantified_replicas};
@@ -174,6 +175,9 @@ impl ScriptCursor {
                     crashes.any(PendingCrash::is_in_step)
                 };
                 StepStatus::complete_if(expired || !step.nodes.iter().any(is_pending))
+            }
+            Verb::Inject { fault, .. } if fault.definition().has(Trait::AwaitsService) => {
+                StepStatus::Complete
             }
             Verb::Inject { fault, .. } if fault.definition().prepares_run() => {
                 // The operator polls until it has reached its goal.

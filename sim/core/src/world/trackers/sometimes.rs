@@ -33,6 +33,15 @@ impl SometimesTracker {
         is_first && evaluation.held > 0
     }
 
+    /// Gives an assertion a count, so that a sweep lists it even if no run evaluates it.
+    pub fn declare(&mut self, kind: Kind, name: &'static str) {
+        match kind {
+            Kind::Always => _ = self.always_counts.entry(name).or_default(),
+            Kind::Sometimes => _ = self.counts.entry(name).or_default(),
+            _ => {}
+        }
+    }
+
     /// Returns whether `name` has held at `node` since its last output.
     pub fn is_fresh(&self, node: Node, name: &str) -> bool {
         self.fresh.iter().any(|it| it.0 == node && it.1 == name)

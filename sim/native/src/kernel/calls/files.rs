@@ -7,7 +7,7 @@ use crate::kernel::arguments::{Address, Fd};
 use crate::kernel::call::{Call, Outcome, Wait, require};
 use crate::kernel::descriptors::Object;
 use crate::kernel::fs::content;
-use crate::kernel::fs::inode::{InodeId, Kind, Volume};
+use crate::kernel::fs::inode::{Device, InodeId, Kind, Volume};
 use crate::kernel::fs::locks::{Lock, LockOwner, WHOLE_FILE};
 use crate::kernel::fs::lookup::{FileArgument, check_writable};
 use crate::kernel::fs::sync::SyncRequest;
@@ -43,10 +43,11 @@ pub(super) fn lseek(
 pub(super) fn fsync(kernel: &mut Kernel, call: &mut Call, fd: Fd) -> Outcome {
     let file = kernel.pin(call, fd)?;
     let inode = kernel.files[file].inode().ok_or(EINVAL)?;
-    require(
-        !matches!(kernel.fs.tree[inode].kind, Kind::Device(_)),
-        EINVAL,
-    )?;
+    match kernel.fs.tree[inode].kind {
+        Kind::Device(Device::Assertions) => return Ok(0),
+        Kind::Device(_) => return Err(EINVAL.into()),
+        _ => {}
+    }
     call.syncs.push(SyncRequest {
         inode,
         file: Some(file),
@@ -97,6 +98,9 @@ pub(super) fn size_limit(kernel: &mut Kernel, call: &Call, length: u64) -> Outco
 
 fn resize(kernel: &mut Kernel, call: &Call, inode: InodeId, length: i64) -> Outcome {
     let length = u64::try_from(length).map_err(|_| EINVAL)?;
+    if matches!(kernel.fs.tree[inode].kind, Kind::Device(Device::Assertions)) {
+        return Ok(0);
+    }
     if length > kernel.fs.tree[inode].length {
         size_limit(kernel, call, length)?;
     }

@@ -5,6 +5,7 @@ use synod_adapter::Bytes;
 
 use super::messages::{self, Envelope};
 use super::{files, signals as signal_calls};
+use crate::error::RunnerError;
 use crate::kernel::arguments::{Address, Fd};
 use crate::kernel::call::{Call, Outcome, Stop, Wait, require};
 use crate::kernel::descriptors::{Counter, CounterKind, Object, OpenFile, OpenFileId};
@@ -12,6 +13,7 @@ use crate::kernel::fs::inode::{Device, InodeId, Kind, Volume};
 use crate::kernel::fs::sync::SyncRequest;
 use crate::kernel::fs::{content, host, proc};
 use crate::kernel::memory::{Buffers, MILLISECOND};
+use crate::kernel::output::Stream;
 use crate::kernel::{Effect, Kernel, signals};
 
 /// The alignment that `O_DIRECT` needs.
@@ -193,7 +195,7 @@ fn read_inode(
         proc::refresh(kernel, call, inode);
     }
     Ok(match kernel.fs.tree[inode].kind {
-        Kind::Device(Device::Null) => Bytes::default(),
+        Kind::Device(Device::Null | Device::Assertions) => Bytes::default(),
         Kind::Device(Device::Zero | Device::Full) => vec![0; limit].into(),
         Kind::Device(Device::Random | Device::Urandom) => kernel.random_bytes(limit).into(),
         _ => content::read(&mut kernel.fs, inode, offset, limit as u64)?,
@@ -235,6 +237,9 @@ fn write(
             Kind::File(_) if length > 0 => {
                 return write_file(kernel, call, (id, inode), source, position, flags);
             }
+            Kind::Device(Device::Assertions) => {
+                log(kernel, call, Stream::Assertions, source.next(call, length)?)?
+            }
             Kind::Device(Device::Full) => return Err(ENOSPC.into()),
             _ => {}
         },
@@ -253,22 +258,29 @@ fn write(
             let bytes = source.next(call, 8)?.try_into().map_err(|_| EINVAL)?;
             return or_wait(add(counter, u64::from_le_bytes(bytes)), blocks).map(|()| 8);
         }
-        Object::Log(stream) => {
-            let (bytes, now) = (source.next(call, length)?, kernel.now());
-            kernel
-                .output_meter
-                .as_mut()
-                .map_or(Ok(()), |meter| meter.count(length, now))?;
-            kernel.effects.push(Effect::Log(
-                kernel.tasks[call.process].origin,
-                stream,
-                bytes,
-            ));
-        }
+        Object::Log(stream) => log(kernel, call, stream, source.next(call, length)?)?,
         Object::Epoll(_) | Object::Signals(_) | Object::Process(_) => return Err(EINVAL.into()),
         Object::Input => {}
     }
     Ok(length as u64)
+}
+
+fn log(
+    kernel: &mut Kernel,
+    call: &Call,
+    stream: Stream,
+    bytes: Vec<u8>,
+) -> Result<(), RunnerError> {
+    let now = kernel.now();
+    if let Some(meter) = &mut kernel.output_meter {
+        meter.count(bytes.len(), now)?;
+    }
+    kernel.effects.push(Effect::Log(
+        kernel.tasks[call.process].origin,
+        stream,
+        bytes,
+    ));
+    Ok(())
 }
 
 fn write_file(

@@ -40,6 +40,8 @@ pub(crate) enum Device {
     Urandom = 9,
     /// `/dev/tty`. No process has a terminal.
     Terminal = 0,
+    /// Passes its input to the simulator. An SDK takes it for a file, so it can be truncated and synced.
+    Assertions = 255,
 }
 
 #[derive(Clone)]

@@ -8,6 +8,7 @@ use super::{CONFIG, DATA, TEMPORARY};
 use crate::kernel::net::{Network, address_of};
 use crate::kernel::platform::USER;
 
+pub(crate) const ASSERTIONS: &str = "/dev/assertions";
 const DEVICES: [(&str, Device); 6] = [
     ("null", Device::Null),
     ("zero", Device::Zero),
@@ -87,6 +88,10 @@ pub(crate) fn new_tree() -> Tree {
         &mut tree,
         "/etc/group",
         &format!("root:x:0:\nsynod:x:{USER}:\nnogroup:x:65534:"),
+    );
+    tree.put(
+        ASSERTIONS,
+        Inode::new(Kind::Device(Device::Assertions), 0o666),
     );
     tree
 }

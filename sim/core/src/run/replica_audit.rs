@@ -1,0 +1,188 @@
+//! The schedule and the verdict of the [replica audit](crate::world::replica_audit).
+
+use synod_adapter::internal::ReplicaDuty;
+use synod_adapter::{Node, Span};
+use synod_check::checkers::filter::REPLICA_AUDIT;
+use synod_check::verdict::{RunFailure, TestOracle};
+use synod_reports::record::Verdict;
+use synod_scenario::fault::NonCoreFault;
+use synod_scenario::plan::Plan;
+
+use super::state::{ObservedWorld, Run, StepResult, check_fork};
+use crate::world::replica_audit::{Finding, Occasion};
+
+synod_check::reasons! {
+    slow_in_quiet_period(node: Replica, within: Context) =
+        "{node} did not serve a read within {within}, although the cluster takes writes and has had no fault since \
+         that replica last served a client";
+    silent_after_heal(node: Replica, within: Context) =
+        "{node} did not answer a read within {within}, although the healed cluster does";
+    no_convergence(within: Context, difference: Context) =
+        "the healed replicas did not converge within {within}: {difference}";
+}
+
+/// The interval between two audits in a quiet period, and their bound on a read, in maximum election timeouts.
+const QUIET_ELECTIONS: u64 = 2;
+/// The number of forks in which that bound must be missed. One fork can have an unlucky election.
+const QUIET_FORKS: u64 = 3;
+const DESCRIPTION: &str = "a client reads at each replica";
+
+impl<J: TestOracle> Run<J> {
+    /// Returns whether the engine has a duty or a local state to audit.
+    pub(super) fn has_replica_audit(&self) -> bool {
+        let platform = self.world.platform();
+        platform.replica_duty != ReplicaDuty::None
+            || platform.has_digest
+            || platform.has_local_reads
+    }
+
+    /// Checks that the replicas which have recovered from the last fault serve a read promptly.
+    pub(super) fn audit_quiet_replicas(&mut self) -> StepResult {
+        let interval = Span(
+            self.plan
+                .cluster
+                .knobs
+                .election_timeout
+                .1
+                .0
+                .saturating_mul(QUIET_ELECTIONS),
+        );
+        self.next_quiet_audit = self.world.now() + interval;
+        if self.world.platform().replica_duty != ReplicaDuty::Serve || !self.world.script_is_done()
+        {
+            return Ok(());
+        }
+        let within = Span(interval.0.saturating_mul(self.timeout_multiplier));
+        self.replica_audit(self.world.settled_replicas(), Occasion::Quiet, within)
+    }
+
+    /// Checks that each healed member answers, and that their local states converge.
+    pub(super) fn audit_healed_replicas(&mut self) -> StepResult {
+        // A replica that runs outside the core can lead without a link to some members.
+        let is_connected = self.plan.heal.others == NonCoreFault::Gone
+            || self.healed.len() == usize::from(self.plan.cluster.replicas);
+        if !self.has_replica_audit() || !is_connected || self.is_core_impaired() {
+            return Ok(());
+        }
+        self.replica_audit(
+            self.converging_replicas(),
+            Occasion::Healed,
+            self.plan.heal.progress_within,
+        )
+    }
+
+    fn replica_audit(
+        &mut self,
+        mut nodes: Vec<Node>,
+        occasion: Occasion,
+        within: Span,
+    ) -> StepResult {
+        nodes.retain(|node| !self.world.injected_faults().copy_lost(*node));
+        if nodes.is_empty()
+            || self.plan.cluster.replicas == 1
+            || self.is_past_corruption_budget()
+            || !self.check_filter.is_enabled(REPLICA_AUDIT)
+        {
+            return Ok(());
+        }
+        self.audited_replicas += nodes.len() as u64;
+        for salt in 1..=QUIET_FORKS {
+            let Some(mut fork) = self.world.fork() else {
+                break;
+            };
+            fork.branch(salt);
+            match self.judge_replicas(&mut fork, &nodes, occasion, within) {
+                Ok(()) => break,
+                Err(failure)
+                    if failure.class == Verdict::Liveness
+                        && occasion == Occasion::Quiet
+                        && salt < QUIET_FORKS => {}
+                Err(failure) => {
+                    if failure.class == Verdict::Safety {
+                        self.check_history_before(REPLICA_AUDIT)?;
+                    }
+                    self.report_fork(&mut fork);
+                    return Err(failure);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn judge_replicas(
+        &mut self,
+        fork: &mut ObservedWorld<J>,
+        nodes: &[Node],
+        occasion: Occasion,
+        within: Span,
+    ) -> StepResult {
+        let finding = self.in_fork(fork, self.world.bug(), DESCRIPTION, |fork| {
+            fork.audit_replicas(nodes, occasion, within, DESCRIPTION)
+        });
+        let wrong = check_fork(&mut fork.observer_mut().0, &finding)
+            .filter(|failure| failure.class == Verdict::Safety);
+        if let Some(violation) = wrong.or(self.check_halts_in(fork).err()) {
+            // As a note, the fork leaves the violation its usual fingerprint.
+            return Err(violation.with_note(Some(format!("in a fork where {DESCRIPTION}"))));
+        }
+        let (duty, within) = (self.world.platform().replica_duty, format!("{within:#}"));
+        let reason = match finding? {
+            None => return Ok(()),
+            Some(Finding::Incomparable) => {
+                self.has_incomparable_states = true;
+                return Ok(());
+            }
+            Some(Finding::Silent(_))
+                if duty == ReplicaDuty::ReplyIfUsual && !self.all_reply_without_faults() =>
+            {
+                return Ok(());
+            }
+            Some(Finding::Silent(node)) if occasion == Occasion::Quiet => {
+                slow_in_quiet_period(node, within)
+            }
+            Some(Finding::Silent(node)) => silent_after_heal(node, within),
+            Some(Finding::Differs(part, values)) => {
+                no_convergence(within, describe_difference(&part, values))
+            }
+        };
+        Err(RunFailure::new(Verdict::Liveness, REPLICA_AUDIT, reason))
+    }
+
+    /// Returns whether every member replies at the end of a run with this plan's settings, and without its faults.
+    fn all_reply_without_faults(&self) -> bool {
+        let mut plan = Plan::clone(&self.plan);
+        (
+            plan.script,
+            plan.nemesis,
+            plan.overrides,
+            plan.branches,
+            plan.strikes,
+        ) = Default::default();
+        plan.heal.core = (0..plan.cluster.replicas).map(Node).collect();
+        let mut control = self.unchecked_run(plan);
+        control.run_to_completion();
+        let (nodes, within) = (
+            control.converging_replicas(),
+            self.plan.heal.progress_within,
+        );
+        !matches!(
+            control
+                .world
+                .audit_replicas(&nodes, Occasion::Healed, within, DESCRIPTION),
+            Some(Finding::Silent(_))
+        )
+    }
+}
+
+/// Shows the first line in which two values of `part` differ.
+fn describe_difference(part: &str, [(one, first), (other, second)]: [(Node, String); 2]) -> String {
+    let mut lines = first.lines().chain([""]).zip(second.lines().chain([""]));
+    let (first, second) = lines
+        .find(|(left, right)| left != right)
+        .unwrap_or_default();
+    let [first, second] = [first, second].map(|line| match line {
+        "" => "no value".to_owned(),
+        line => format!("`{line:.200}`"),
+    });
+    format!("{part} has {first} at {one}, but {second} at {other}")
+}

@@ -1,0 +1,210 @@
+//! The replica audit: a fork in which a client asks each member on its own.
+//!
+//! Clients avoid a replica that hangs, so the other checks pass as long as a quorum works. A fork first shows that
+//! the cluster is available. If it is not, the audit has no finding, and leaves the stall to the `progress` check.
+
+use synod_adapter::Node;
+use synod_adapter::internal::{MachineTask, ReplicaDuty};
+use synod_adapter::time::{Instant, Span};
+use synod_linearizability::history::operation::Text;
+use synod_scenario::fault::NonCoreFault;
+
+use super::clients::client::{OnRefusal, Purpose, RequestParameters};
+use super::cluster::DynCluster;
+use super::quorum_audit::QuorumReadResult;
+use super::quorum_audit::requests::AuditRound;
+use super::simulation::DynSimulation;
+
+/// In a quiet period, a read gets this multiple of the latency of a write, on top of its bound.
+const WRITE_LATENCIES: u64 = 4;
+
+/// The point of a run at which its replicas are audited.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Occasion {
+    /// No fault acts, and the audited replicas have served a client since the last one.
+    Quiet,
+    Healed,
+}
+
+#[derive(PartialEq)]
+pub(crate) enum Finding {
+    Silent(Node),
+    /// Two replicas keep these different values of a part of their local states.
+    Differs(String, [(Node, String); 2]),
+    /// A local state is missing or empty, or keeps changing. This is only a warning.
+    Incomparable,
+}
+
+/// Returns the replicas that must serve a read promptly. Any other may still be recovering from a fault.
+pub(super) fn settled_replicas(cluster: &DynCluster<'_>) -> Vec<Node> {
+    let (mut nodes, network) = (
+        Vec::from_iter(cluster.config.replicas()),
+        &cluster.config.plan.network,
+    );
+    let is_quiet = cluster.machines.are_serving(&nodes)
+        && !cluster.membership.is_active
+        && network.loss == 0
+        && network.corrupt == 0;
+    let since = cluster.nemesis.last_disturbance(cluster.ctx.now);
+    nodes.retain(|node| is_quiet && cluster.trackers.answers.has_served_since(*node, since));
+    nodes
+}
+
+/// A fresh copy of a simulation, and the replicas to audit in it.
+pub(super) struct ReplicaFork<'a, 'o> {
+    pub sim: &'a mut DynSimulation<'o>,
+    pub nodes: &'a [Node],
+    pub within: Span,
+}
+
+impl ReplicaFork<'_, '_> {
+    /// Returns the first finding. There is none if the fork ends early.
+    pub fn run(mut self, occasion: Occasion) -> Option<Finding> {
+        let (start, keys) = (
+            self.sim.cluster.ctx.now,
+            self.sim.cluster.clients.audit_keys(),
+        );
+        // One key comes first, so that a replica which hangs gets few retries.
+        let (first, rest) = keys.split_at_checked(1)?;
+        if occasion == Occasion::Quiet {
+            let all = Vec::from_iter(self.sim.cluster.config.replicas());
+            self.sim.faults().end_fault_phase(&all, NonCoreFault::Gone);
+            self.require(AuditRound::write_once)?;
+            self.within =
+                self.within + Span((self.sim.cluster.ctx.now - start).0 * WRITE_LATENCIES);
+            return self.silent_replica(first);
+        }
+        self.require(AuditRound::read_all_keys)?;
+        self.silent_replica(first)
+            .or_else(|| self.silent_replica(rest))
+            .or_else(|| self.lasting_difference(&keys))
+    }
+
+    /// Returns `Some` if the cluster answers a `round` of requests.
+    fn require(&mut self, round: fn(&mut DynSimulation<'_>, Span) -> AuditRound) -> Option<()> {
+        (round(self.sim, self.within).await_success(self.sim) == QuorumReadResult::All)
+            .then_some(())
+    }
+
+    /// Runs until the cluster `is_done` or the time is `end`. Returns `None` if the fork ends first.
+    fn run_until(&mut self, end: Instant, is_done: impl Fn(&DynCluster<'_>) -> bool) -> Option<()> {
+        while !is_done(&self.sim.cluster) {
+            if !self.sim.cluster.ctx.has_event_by(end) {
+                self.sim.run_until(end);
+                break;
+            }
+            if !self.sim.has_events_left() || !self.sim.advance() {
+                return None;
+            }
+        }
+        Some(())
+    }
+
+    /// Reads `keys` at each replica.
+    fn silent_replica(&mut self, keys: &[Text]) -> Option<Finding> {
+        let (cluster, nodes) = (&mut self.sim.cluster, self.nodes);
+        let on_refusal = match cluster.config.platform.replica_duty {
+            ReplicaDuty::None => return None,
+            ReplicaDuty::Reply | ReplicaDuty::ReplyIfUsual => OnRefusal::Fail,
+            ReplicaDuty::Serve => OnRefusal::Retry,
+        };
+        for node in nodes {
+            for key in keys {
+                let read = RequestParameters::read(
+                    self.sim.client_checks.audit_reader(),
+                    key.clone(),
+                    Purpose::Audit,
+                    self.within + Span(1),
+                );
+                cluster.clients.route = Some((*node, None));
+                cluster.submit(RequestParameters { on_refusal, ..read });
+            }
+        }
+        // Even where one reply suffices, the other results get time to arrive, so that they are checked.
+        let (start, grace) = (
+            cluster.ctx.now,
+            cluster.config.min_election_timeout().min(self.within),
+        );
+        let silent = |cluster: &DynCluster<'_>| {
+            let has_replied = |node| {
+                on_refusal == OnRefusal::Fail
+                    && cluster.ctx.now >= start + grace
+                    && cluster.trackers.answers.has_replied_since(node, start)
+            };
+            nodes.iter().copied().find(|node| {
+                cluster.clients.awaits(*node)
+                    && !has_replied(*node)
+                    && is_running_member(cluster, *node)
+            })
+        };
+        self.run_until(start + self.within, |cluster| silent(cluster).is_none())?;
+        let cluster = &mut self.sim.cluster;
+        let finding = silent(cluster).map(Finding::Silent);
+        cluster.clients.close(&mut cluster.ctx);
+        finding
+    }
+
+    /// Compares the local states at growing intervals. A difference counts only if the last two readings show the
+    /// same one, because a server's own work can change its state between the readings of two replicas.
+    fn lasting_difference(&mut self, keys: &[Text]) -> Option<Finding> {
+        let (mut pause, end) = (
+            self.sim.cluster.config.min_election_timeout(),
+            self.sim.cluster.ctx.now + self.within,
+        );
+        let mut earlier = None;
+        loop {
+            let difference = self.difference(keys)?;
+            let now = self.sim.cluster.ctx.now;
+            if now >= end || difference == Finding::Incomparable {
+                return Some(
+                    earlier
+                        .filter(|earlier| *earlier == difference)
+                        .unwrap_or(Finding::Incomparable),
+                );
+            }
+            self.run_until(end.min(now + pause), |_| false)?;
+            (earlier, pause) = (Some(difference), pause + pause);
+        }
+    }
+
+    /// Reads the local states once. A replica that reports no value is left out.
+    fn difference(&mut self, keys: &[Text]) -> Option<Finding> {
+        let cluster = &mut self.sim.cluster;
+        let platform = cluster.config.platform;
+        let parts =
+            usize::from(platform.has_digest) + usize::from(platform.has_local_reads) * keys.len();
+        let nodes = Vec::from_iter(
+            self.nodes
+                .iter()
+                .filter(|node| parts > 0 && is_running_member(cluster, **node)),
+        );
+        cluster.trackers.observations.local_state.clear();
+        for node in &nodes {
+            cluster.start_task(**node, MachineTask::ReadLocalState(keys.to_vec()));
+        }
+        let end = cluster.ctx.now + Span(self.within.0 / 8);
+        let is_complete = |cluster: &DynCluster<'_>| {
+            let reports = cluster.trackers.observations.local_state.values();
+            reports.map(|values| values.len()).sum::<usize>() >= parts * nodes.len()
+        };
+        self.run_until(end, is_complete)?;
+        let is_complete = is_complete(&self.sim.cluster);
+        let state = std::mem::take(&mut self.sim.cluster.trackers.observations.local_state);
+        let with_data = state
+            .values()
+            .filter(|values| values.values().any(|value| !value.trim().is_empty()));
+        let has_data = with_data.count()
+            >= usize::from(platform.has_digest) + usize::from(platform.has_local_reads);
+        let difference = state.into_iter().find_map(|(part, mut values)| {
+            let first = values.pop_first()?;
+            let other = values.into_iter().find(|(_, value)| *value != first.1)?;
+            Some(Finding::Differs(part, [first, other]))
+        });
+        difference.or((!is_complete || !has_data).then_some(Finding::Incomparable))
+    }
+}
+
+/// The operator can remove a replica during the audit, and the `unexplained-halt` check judges an exit.
+fn is_running_member(cluster: &DynCluster<'_>, node: Node) -> bool {
+    cluster.machines[node].runs() && cluster.budget().must_converge(node)
+}
