@@ -113,9 +113,10 @@ fn a_known_entry_excuses_only_the_runs_with_its_log_line() {
 fn the_default_suite_leaves_out_the_scenario_of_crash_points() {
     let sweep = "--server server.toml sweep --seeds 0..4 --shrink 0 --format jsonl";
     let results = run(server(0).path(), sweep).stdout;
-    assert_eq!(
-        results.matches(r#""scenario":"servers/swarm""#).count(),
-        4,
-        "{results}"
-    );
+    let runs = |name| {
+        results
+            .matches(&format!(r#""scenario":"servers/{name}""#))
+            .count()
+    };
+    assert_eq!(runs("swarm") + runs("layers"), 4, "{results}");
 }
