@@ -24,7 +24,8 @@ kinds! {
 
     /// Makes the workload's clients write without a pause. Instantaneous.
     ///
-    /// If an earlier action of this kind is unfinished, the larger number of operations remains.
+    /// If an earlier action of this kind is unfinished, the larger number of operations remains. With your own
+    /// workload, a client stops at its first unknown outcome, which keeps the history cheap to check.
     ///
     /// ```toml
     /// [[step]]

@@ -25,6 +25,15 @@ pub(crate) struct BurstShare {
     pub(super) traffic: Option<Traffic>,
 }
 
+impl BurstShare {
+    /// Ends a `reads` or `writes` of a user's workload. Each unknown outcome multiplies the work of its model's checker.
+    pub(super) const fn on_unknown_outcome(&mut self) {
+        if self.traffic.is_some() {
+            self.remaining = 0;
+        }
+    }
+}
+
 impl Clients {
     /// Spreads `burst` over the workload's clients. The operations that an earlier burst of its kind has not
     /// started at one of them do not add to it, so a cluster that is down collects no backlog.

@@ -71,6 +71,9 @@ impl Clients {
             // The operation may still take effect, so its history process is never reused.
             ctx.count_milestone(Milestone::UnknownOutcome);
             state.past.push(request.to_ended(None));
+            if let Some(share) = request.burst.filter(|_| self.own.is_some()) {
+                state.bursts[share].on_unknown_outcome();
+            }
         } else {
             state.processes.push(request.process);
         }
