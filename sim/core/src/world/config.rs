@@ -139,7 +139,10 @@ impl RunConfig {
 
     /// Returns whether the plan has `cluster.warm-up`.
     pub fn awaits_service(&self) -> bool {
-        self.plan.script.iter().any(|step| matches!(&step.verb, Verb::Inject { fault, .. } if fault.definition().has(Trait::AwaitsService)))
+        self.plan.script.iter().any(|step| match &step.verb {
+            Verb::Inject { fault, .. } => fault.definition().has(Trait::AwaitsService),
+            _ => false,
+        })
     }
 
     pub fn is_founder(&self, node: Node) -> bool {

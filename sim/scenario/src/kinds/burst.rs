@@ -47,9 +47,20 @@ static BURST: Table = Table::new(
     ],
 );
 
-pub(super) fn burst_of(fault: &FaultSpec) -> Burst { Burst { operations: fault.get("operations"), concurrency: fault.get("concurrency"), hot: fault.get("hot") } }
+pub(super) fn burst_of(fault: &FaultSpec) -> Burst {
+    Burst {
+        operations: fault.get("operations"),
+        concurrency: fault.get("concurrency"),
+        hot: fault.get("hot"),
+    }
+}
 
-pub(super) fn describe(fault: &FaultSpec, _: &str, _: Clocks) -> String { format!(" of {} operations", fault.get::<u32>("operations")) }
+pub(super) fn describe(fault: &FaultSpec, _: &str, _: Clocks) -> String {
+    format!(" of {} operations", fault.get::<u32>("operations"))
+}
 
 pub(super) fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {
-let halved = |key| fault.with(key, &fault.get::<u32>(key).div_ceil(2)); let halves = ["operations", "concurrency"].map(halved); halves.into_iter().filter(|it| it != fault).collect() }
+    let halved = |key| fault.with(key, &fault.get::<u32>(key).div_ceil(2));
+    let halves = ["operations", "concurrency"].map(halved);
+    halves.into_iter().filter(|it| it != fault).collect()
+}

@@ -40,6 +40,9 @@ static TABLE: Table = Table::new(
 );
 
 fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
-    let fits = |name: &&str| fault.options("command").is_none() || fault.may_be("command", &(*name).to_owned());
-    (!subject.declared_platform().maintenance.iter().any(fits)).then_some("a `[maintenance]` command of that name")
+    let fits = |name: &&str| {
+        fault.options("command").is_none() || fault.may_be("command", &(*name).to_owned())
+    };
+    (!subject.declared_platform().maintenance.iter().any(fits))
+        .then_some("a `[maintenance]` command of that name")
 }
