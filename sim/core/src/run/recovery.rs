@@ -64,6 +64,7 @@ impl<J: TestOracle> Run<J> {
     pub(super) fn start_writes(&mut self) {
         let end = self.world.now() + self.plan.heal.progress_within;
         self.world.wait_until(end + Span(1));
+        self.latencies.link_backlog = self.world.link_backlog();
         self.begin_round(0, end);
     }
 
@@ -156,7 +157,8 @@ impl<J: TestOracle> Run<J> {
     /// therefore fails only if recovery is also slow in every re-run that branches at the heal.
     fn check_recovery_time(&self) -> StepResult {
         let within = self.plan.heal.first_answer_within;
-        let slow = |waits: &[u64]| waits.iter().any(|wait| wait * 1000 > within.0);
+        let limit = within + self.latencies.link_backlog.unwrap_or(Span(0));
+        let slow = |waits: &[u64]| waits.iter().any(|wait| wait * 1000 > limit.0);
         if !self.check_filter.is_enabled(RECOVERY_TIME)
             || self.is_core_impaired()
             || !slow(&self.latencies.first)

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use synod_adapter::ids::Node;
-use synod_adapter::time::Instant;
+use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{
     CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
@@ -73,6 +73,8 @@ pub(super) struct WriteLatencies {
     pub first: Vec<u64>,
     /// The latencies in all later rounds.
     pub later: Vec<u64>,
+    /// The time for which delayed messages blocked a link in the first round.
+    pub link_backlog: Option<Span>,
 }
 
 /// The phases of a run, in order.

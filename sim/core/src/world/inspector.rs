@@ -5,6 +5,7 @@ mod features;
 use std::collections::BTreeSet;
 
 use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
 use synod_scenario::fault::NonCoreFault;
 
 use super::config::RunConfig;
@@ -47,6 +48,17 @@ impl Inspector<'_, '_> {
             .chain(self.network.out_of_order())
             .map(|packet: &Packet| packet.sent)
             .collect()
+    }
+
+    /// Returns the time for which a delayed message still blocks an ordered link, if that exceeds an election
+    /// timeout. The effect of a slow link outlasts its fault by this time.
+    pub fn link_backlog(&self) -> Option<Span> {
+        let blocking = self.ctx.queue.entries().filter(|(_, event)| match event {
+            ScheduledEvent::Deliver(packet) => self.network.keeps_order(packet),
+            _ => false,
+        });
+        let longest = blocking.map(|(arrival, _)| arrival - self.ctx.now).max();
+        longest.filter(|backlog| *backlog > self.config.min_election_timeout())
     }
 
     /// Returns the bytes that count against the run's memory limit. The observer does not count.

@@ -44,7 +44,8 @@ pub(super) fn settled_replicas(cluster: &DynCluster<'_>) -> Vec<Node> {
     let is_quiet = cluster.machines.are_serving(&nodes)
         && !cluster.membership.is_active
         && network.loss == 0
-        && network.corrupt == 0;
+        && network.corrupt == 0
+        && cluster.inspector().link_backlog().is_none();
     let since = cluster.nemesis.last_disturbance(cluster.ctx.now);
     nodes.retain(|node| is_quiet && cluster.trackers.answers.has_served_since(*node, since));
     nodes

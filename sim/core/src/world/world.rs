@@ -344,6 +344,10 @@ impl<O: Observer> World<O> {
         self.cluster().inspector().messages_in_flight()
     }
 
+    pub(crate) fn link_backlog(&self) -> Option<Span> {
+        self.cluster().inspector().link_backlog()
+    }
+
     /// Returns the fault counters and the milestone counters that are not zero.
     pub fn counters(
         &self,
