@@ -19,9 +19,17 @@
 //! No assertion panics. Without the feature `simulation`, which only the simulator enables, the
 //! arguments are type-checked but not evaluated, and no code remains. A condition must therefore have
 //! no side effects.
+//!
+//! [`knob!`] and [`limit!`] declare numbers that are constant in production, and that a simulation draws.
 
 #[cfg(feature = "simulation")]
 pub mod collector;
+#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub mod internal;
+mod limit;
+
+pub use limit::Limit;
 
 /// Asserts that `condition` is true whenever this line is reached.
 ///
