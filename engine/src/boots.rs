@@ -8,6 +8,7 @@
 use crate::ids::{Ballot, Incarnation, Slot};
 
 /// The most boots in a [`BootHistory`], the current one included.
+/// Fixed: it is part of a stored format.
 pub(crate) const MAX_BOOTS: usize = 7;
 
 /// How much a disk durably holds. Neither field decreases during a boot.

@@ -125,8 +125,10 @@ impl<T> Pending<T> {
 }
 
 /// The route of writes, registrations and leader reads.
+/// Fixed: it is not a limit.
 const LEADER: usize = 0;
 /// The route of the reads that any replica serves.
+/// Fixed: it is not a limit.
 const REPLICA: usize = 1;
 
 /// A client of one cluster. It executes each write at most once, however often it retries.

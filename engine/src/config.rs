@@ -1,5 +1,7 @@
 //! The settings that a host passes to [`Node::new`](crate::node::Node::new).
 
+use synod_assert::{Limit, limit};
+
 use crate::ids::{ClusterId, NodeId};
 use crate::time::Span;
 
@@ -38,7 +40,7 @@ pub struct Config {
     ///
     /// The effective limit is at most 256 MiB divided by `batch_bytes`, but at least twice
     /// `window`. The records of one message, and the commands that a leader has already queued, may
-    /// exceed it.
+    /// exceed it. A follower drops the accepts beyond it, so a limit far below the leader's `window` is slow.
     pub backlog: usize,
     /// The lower bound of the election timeout. A follower suspects its leader after a silence of
     /// random length between this and `election_max`. Default 150 ms.
@@ -95,10 +97,12 @@ pub struct Config {
 ///
 /// Increase it with any change to the result of applying the same commands (batching, sessions,
 /// cached results). Builds with different versions reject each other's files and messages.
+/// Fixed: it is part of a stored format.
 pub(crate) const SEMANTICS_VERSION: u16 = 0;
 
 /// The size of a sector in bytes. Each sector has its own checksum, and a power loss leaves either
 /// all of a sector's write or none of it.
+/// Fixed: it is part of a stored format.
 pub const SECTOR: usize = 512;
 
 impl Config {
@@ -132,8 +136,12 @@ impl Config {
     }
 
     /// Returns the bytes of values after which a step applies, or proposes, no further slot.
-    pub(crate) fn step_bytes(&self) -> usize {
-        (self.message_bytes as usize).saturating_mul(8).max(4 << 10)
+    pub(crate) fn step_bytes(&self) -> Limit<usize> {
+        limit!(
+            "step-bytes",
+            (self.message_bytes as usize).saturating_mul(8).max(4 << 10),
+            1..=2048
+        )
     }
 
     /// Returns the cluster id for frames between replicas. It mixes `cluster` with `nodes`,

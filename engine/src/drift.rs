@@ -15,6 +15,7 @@ pub struct DriftBound {
 
 impl DriftBound {
     /// The largest bound, 50%, in parts per million.
+    /// Fixed: it is a documented bound on arguments.
     pub const MAX_PPM: u32 = 500_000;
 
     /// Returns a bound of `ppm` parts per million, or `None` if that exceeds

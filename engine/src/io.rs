@@ -18,7 +18,7 @@ use crate::membership::MachineVersion;
 use crate::notification::Notification;
 
 /// An event that the host passes to [`Node::step`](crate::node::Node::step).
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Input<'a> {
     /// The process has started. This must be the first input; the node then recovers its files.
     Boot {

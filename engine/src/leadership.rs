@@ -8,6 +8,7 @@ use synod_port::files::Bytes;
 use crate::ids::{NodeId, NodeSet};
 
 /// The maximum length of [`Policy::data`], in bytes.
+/// Fixed: it is a documented bound on arguments.
 pub const MAX_POLICY_DATA_BYTES: usize = 1024;
 
 /// The application's choices for one replica. It is not replicated and not stored: the host sets it

@@ -5,6 +5,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use synod_assert::limit;
 use synod_port::files::Bytes;
 
 use crate::ids::{Era, NodeId, NodeSet, Slot};
@@ -14,10 +15,12 @@ mod change;
 pub use change::{ChangeError, ChangeProgress, MembershipChange};
 
 /// The exclusive bound on the [`NodeId`] of a member.
+/// Fixed: it is a documented bound on arguments.
 pub const MAX_NODES: u8 = 63;
 /// The number of removed members that a [`Membership`] remembers.
 pub const MAX_RETIRED: usize = 64;
 /// The maximum length of [`Membership::data`], in bytes.
+/// Fixed: it is a documented bound on arguments.
 pub const MAX_DATA_BYTES: usize = 1 << 16;
 
 /// The version of the commands and files that a cluster may write.
@@ -194,7 +197,9 @@ impl Membership {
     pub(crate) fn changed(&self, change: &MembershipChange, slot: Slot) -> Self {
         let removed = self.members().filter(|member| !change.contains(*member));
         let mut retired: Vec<_> = self.retired.iter().copied().chain(removed).collect();
-        retired.drain(..retired.len().saturating_sub(MAX_RETIRED));
+        retired.drain(
+            ..retired.len() - limit!("retired-members", MAX_RETIRED, 1..=4).cap(retired.len()),
+        );
         Self {
             epoch: self.epoch + 1,
             version: self.version,

@@ -1,5 +1,6 @@
 //! [`Node`], the type that a host runs: a [`Replica`] together with its wire format and its files.
 
+use synod_assert::limit;
 use synod_port::files::{Bytes, FileName};
 
 use crate::codec::frame::{self, Class, Header};
@@ -354,7 +355,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         // Release 0.1.0 drops the control messages of a newer peer, and its later ballots.
         let is_strict = self.options.has_controls();
         let body = if frame.kind < control::FIRST_KIND {
-            let fits = |message: &Message| bytes.len() <= VALUE_MAX || values_fit_log(message);
+            let is_long =
+                limit!("unscanned-frame-bytes", VALUE_MAX, 1..=1024).is_exceeded_by(bytes.len());
+            let fits = |message: &Message| !is_long || values_fit_log(message);
             message::get(&frame).ok().filter(fits).map(Body::Message)
         } else {
             control::get(&frame)

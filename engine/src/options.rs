@@ -7,6 +7,7 @@ use crate::membership::{ClusterVersion, MachineVersion};
 use crate::time::Span;
 
 /// The longest lease. A node withholds its promises for one lease after each boot.
+/// Fixed: it is a documented bound on arguments.
 const MAX_LEASE: Span = Span::from_millis(3_600_000);
 
 /// The optional settings of one replica. All of them may change between boots.

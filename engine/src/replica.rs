@@ -70,16 +70,17 @@ use storage::peer_space::{PeerSpace, SpaceReport};
 pub(crate) use storage::persistence::Persistence;
 use storage::repair::Repair;
 use storage::room::RoomReport;
+use synod_assert::{Limit, limit};
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
 /// followers commit without it.
-const SLOW_DISK_TIMEOUTS: u64 = 4;
+const SLOW_DISK_TIMEOUTS: Limit<u64> = limit!("slow-disk-timeouts", 4, 1..=3);
 
 /// A disk counts as hung after this many maximum election timeouts. A leader then resigns in any
 /// case, a follower stops replying to heartbeats, and a candidate stops waiting for promises. This
 /// exceeds [`SLOW_DISK_TIMEOUTS`] because a leader with slow followers may have no successor: an
 /// election waits for the same disks.
-const HUNG_DISK_TIMEOUTS: u64 = 16;
+const HUNG_DISK_TIMEOUTS: Limit<u64> = limit!("hung-disk-timeouts", 16, 4..=6);
 
 /// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
 ///

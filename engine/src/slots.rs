@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
+
 use crate::ids::Slot;
 
 #[doc(hidden)]
@@ -10,7 +12,7 @@ pub use crate::released::in_slots::*;
 
 /// The number of items in a chunk. Clones share all chunks, and a write to a shared chunk copies
 /// it.
-const CHUNK: usize = 64;
+const CHUNK: Limit<usize> = limit!("slots-per-chunk", 64, 1..=8);
 
 /// One item for each slot of a contiguous range.
 #[derive(Clone, Hash, Debug)]
@@ -54,13 +56,19 @@ impl<T: Clone> SlotVec<T> {
             return None;
         }
         let index = usize::try_from(slot.since(self.base)).ok()?;
-        self.chunks.get(index / CHUNK)?.get(index % CHUNK)
+        self.chunks
+            .get(index / CHUNK.get())?
+            .get(index % CHUNK.get())
     }
 
     /// Appends an item for the next slot.
     pub fn push(&mut self, item: T) {
-        if self.length.is_multiple_of(CHUNK) {
-            self.chunks.push(Arc::new(Vec::with_capacity(CHUNK)));
+        if self
+            .chunks
+            .last()
+            .is_none_or(|last| CHUNK.is_reached_by(last.len()))
+        {
+            self.chunks.push(Arc::new(Vec::with_capacity(CHUNK.get())));
         }
         let last = self.chunks.last_mut().expect("the last chunk exists");
         Arc::make_mut(last).push(item);
@@ -70,10 +78,10 @@ impl<T: Clone> SlotVec<T> {
     /// Removes the items below `slot`. Memory is freed in whole chunks.
     pub fn remove_below(&mut self, slot: Slot) {
         self.first = slot.clamp(self.first, self.end());
-        let freed = self.first.since(self.base) as usize / CHUNK;
+        let freed = self.first.since(self.base) as usize / CHUNK.get();
         self.chunks.drain(..freed);
-        self.base = Slot(self.base.0 + (freed * CHUNK) as u64);
-        self.length -= freed * CHUNK;
+        self.base = Slot(self.base.0 + (freed * CHUNK.get()) as u64);
+        self.length -= freed * CHUNK.get();
     }
 
     /// Returns the items from `slot` on, with their slots.

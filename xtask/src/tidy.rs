@@ -6,6 +6,7 @@ use crate::workspace::{files_below, read};
 
 mod engine_kinds;
 mod files;
+mod fixed_limits;
 mod imports;
 mod kinds;
 mod reworded;
@@ -26,6 +27,7 @@ pub fn run(root: &Path) -> Result<()> {
                 problems.extend(files::check_module_comment(&source));
                 problems.extend(files::check_includes(&source));
                 problems.extend(engine_kinds::check(&source));
+                problems.extend(fixed_limits::check(&source));
                 problems.extend(imports::check(&source));
                 problems.extend(kinds.add(&source));
                 phrases.add(&source);

@@ -4,13 +4,15 @@ use std::collections::VecDeque;
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
+
 use super::{Answer, Call, CallError, Cause, Merger};
 use crate::time::Mono;
 
 /// The most calls in a merged call. More would not lower the cost per call noticeably.
-const MAX_CALLS: usize = 256;
+const MAX_CALLS: Limit<usize> = limit!("merged-calls", 256, 2..=4);
 /// The most bytes of operations in a merged call.
-const MAX_BYTES: usize = 32 << 10;
+const MAX_BYTES: Limit<usize> = limit!("merged-bytes", 32 << 10, 24..=256);
 
 /// The callers that wait for one request.
 #[derive(Clone, Debug)]
@@ -48,8 +50,9 @@ struct Group<T> {
 impl<T> Group<T> {
     fn has_room_for(&self, call: &Call, expires: Mono) -> bool {
         self.calls.first().is_none_or(|(first, _)| {
-            self.calls.len() < self.max_calls
-                && self.bytes + call.operation().len() <= MAX_BYTES
+            !MAX_CALLS.is_reached_by(self.calls.len())
+                && self.calls.len() < self.max_calls
+                && !MAX_BYTES.is_exceeded_by(self.bytes + call.operation().len())
                 && self.expires == expires
                 && first.replica_guarantees() == call.replica_guarantees()
         })
@@ -79,7 +82,10 @@ impl<T> Merging<T> {
     /// Takes a new call. If it can be merged, it stays here until the next [`flush`](Self::flush).
     pub(super) fn add(&mut self, call: Call, tag: T, expires: Mono) {
         let bytes = call.operation().len();
-        let merger = self.merger.as_ref().filter(|_| bytes <= MAX_BYTES / 2);
+        let merger = self
+            .merger
+            .as_ref()
+            .filter(|_| !MAX_BYTES.is_exceeded_by(2 * bytes));
         let Some(group) = merger.and_then(|merger| merger.group(&call)) else {
             return self.send_alone((call, tag), expires);
         };
@@ -163,7 +169,7 @@ impl<T> Merging<T> {
 
     /// The limit stays above one, because only a merged call can raise it again.
     fn set_max_calls(&mut self, group: usize, calls: usize) {
-        self.groups[group].max_calls = calls.clamp(2, MAX_CALLS);
+        self.groups[group].max_calls = calls.clamp(2, MAX_CALLS.get());
     }
 
     fn group_index(&mut self, key: (Discriminant<Call>, u8)) -> usize {
@@ -174,7 +180,7 @@ impl<T> Merging<T> {
                 calls: Vec::new(),
                 bytes: 0,
                 expires: Mono(0),
-                max_calls: MAX_CALLS,
+                max_calls: MAX_CALLS.get(),
             });
             self.groups.len() - 1
         })

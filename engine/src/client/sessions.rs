@@ -27,7 +27,7 @@ struct Session {
 impl Session {
     fn has_room(&self) -> bool {
         match self.state {
-            SessionState::Open => self.writes.span() < MAX_CACHED_REPLIES,
+            SessionState::Open => !MAX_CACHED_REPLIES.is_reached_by(self.writes.span()),
             SessionState::InDoubt => self.writes.span() == 0,
             SessionState::Evicted => false,
         }

@@ -4,15 +4,18 @@
 
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
+
 use super::entry::LargeEntry;
 use super::page::{Page, Prefix, Stored};
 
 /// The most entries in a chunk, unless they all have one prefix.
-const MAX_CHUNK_ENTRIES: usize = 64;
+const MAX_CHUNK_ENTRIES: Limit<usize> = limit!("store-chunk-entries", 64, 1..=16);
 /// The most bytes of entries in a chunk, unless they all have one prefix. A snapshot saves a chunk in
 /// one step.
-const MAX_CHUNK_BYTES: usize = 256 << 10;
+const MAX_CHUNK_BYTES: Limit<usize> = limit!("store-chunk-bytes", 256 << 10, 16..=4096);
 /// A shared page is copied once the changed entries are this fraction of it.
+/// Fixed: it is a ratio, which small pages reach.
 const COPY_AT_ONE_IN: usize = 4;
 
 /// Entries sorted by the key's hash and then by the key.
@@ -138,7 +141,8 @@ impl ChunkedMap {
     #[inline]
     fn split(&mut self, index: usize) {
         let chunk = &mut self.chunks[index];
-        if (chunk.len > MAX_CHUNK_ENTRIES || chunk.size > MAX_CHUNK_BYTES)
+        if (MAX_CHUNK_ENTRIES.is_exceeded_by(chunk.len)
+            || MAX_CHUNK_BYTES.is_exceeded_by(chunk.size))
             && let Some(upper) = chunk.split_off_half()
         {
             self.bounds.insert(index + 1, upper.base.prefix(0));
@@ -272,7 +276,7 @@ mod tests {
                 .map(|(prefix, it)| (prefix, it.entry().size()))
                 .unzip();
             assert_eq!((chunk.len, chunk.size), (sizes.len(), sizes.iter().sum()));
-            let fits = chunk.len <= MAX_CHUNK_ENTRIES && chunk.size <= MAX_CHUNK_BYTES;
+            let fits = chunk.len <= MAX_CHUNK_ENTRIES.get() && chunk.size <= MAX_CHUNK_BYTES.get();
             assert!(fits || prefixes[0] == prefixes[chunk.len - 1]);
         }
     }

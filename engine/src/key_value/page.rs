@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::entry::{Entry, LargeEntry, hash};
 
 /// The largest entry whose bytes are in the page's buffer.
+/// Fixed: it is the length of an array, and short values reach it.
 pub(super) const MAX_SMALL_BYTES: usize = 96;
 
 /// Entries sorted by the key's hash and then by the key. A small entry takes 10 bytes more than its

@@ -2,8 +2,10 @@
 
 use crate::time::{Mono, Span};
 
+/// Fixed: it sets the documented outage that a recovery outlasts.
 const MIN_DELAY: Span = Span::from_millis(1);
 /// The maximum delay between two attempts.
+/// Fixed: it sets the documented outage that a recovery outlasts.
 pub(crate) const MAX_DELAY: Span = Span::from_millis(250);
 
 /// A retry timer whose delay doubles from 1 ms to 250 ms. The number of attempts is unlimited.

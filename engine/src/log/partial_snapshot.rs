@@ -4,6 +4,7 @@
 //! Safety does not depend on the file. Missing or corrupt bytes are fetched again, and the file is
 //! removed if a write fails.
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskOk, DiskOp, FileName, OpId};
 
 use crate::config::SECTOR;
@@ -12,17 +13,22 @@ use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::sector::{self, MAX_GROUP_SECTORS, PAYLOAD_BYTES, Sector, u64_at};
 use crate::log::segment::numbered_name;
-use crate::log::snapshot_file::READ_BYTES;
+use crate::log::snapshot_file::{is_full_read, read_bytes};
 use crate::log::snapshot_files::write;
 use crate::snapshot::{SnapshotChunk, SnapshotId};
 
 pub(crate) const PREFIX: &str = "part-";
 /// The bit that distinguishes this file's number from a segment's or a snapshot's in sector
 /// checksums.
+/// Fixed: it is part of a stored format.
 const POSITION_TAG: u64 = 1 << 62;
 
 /// The maximum bytes that are buffered for a slow disk. Beyond it, the file is abandoned.
-const MAX_BUFFERED_BYTES: usize = if cfg!(test) { 1_500 } else { 1 << 22 };
+const MAX_BUFFERED_BYTES: Limit<usize> = limit!(
+    "download-buffer-bytes",
+    if cfg!(test) { 1_500 } else { 1 << 22 },
+    256..=8192
+);
 
 /// Maintains the `part-` file of at most one snapshot transfer.
 #[derive(Clone, Debug)]
@@ -96,7 +102,7 @@ impl PartialSnapshot {
             growing.buffer.extend_from_slice(&part.bytes);
             self.write(disk);
         }
-        if matches!(&self.file, Some((_, FileState::Appending(growing))) if growing.buffer.len() > MAX_BUFFERED_BYTES)
+        if matches!(&self.file, Some((_, FileState::Appending(growing))) if MAX_BUFFERED_BYTES.is_exceeded_by(growing.buffer.len()))
         {
             self.remove(disk);
         }
@@ -164,7 +170,7 @@ impl PartialSnapshot {
             return None;
         }
         let is_all_valid = (position.sector - first) as usize * SECTOR == sectors.len();
-        let state = if is_all_valid && read == READ_BYTES as usize {
+        let state = if is_all_valid && is_full_read(read) {
             let op = disk.submit(read_op(number, position.sector));
             FileState::Reading(Some(position), op)
         } else {
@@ -203,7 +209,7 @@ impl PartialSnapshot {
 
     /// Whether so many bytes wait for the disk that no more should be requested.
     pub(crate) fn is_behind(&self) -> bool {
-        self.accounted_bytes() > MAX_BUFFERED_BYTES as u64 / 2
+        MAX_BUFFERED_BYTES.is_exceeded_by(2 * self.accounted_bytes() as usize)
     }
 
     fn write(&mut self, disk: &mut Disk<'_>) {
@@ -323,7 +329,7 @@ fn read_op(number: u64, sector: u32) -> DiskOp {
     DiskOp::Read {
         file: numbered_name(PREFIX, number),
         offset: u64::from(sector) * SECTOR as u64,
-        length: READ_BYTES,
+        length: read_bytes(),
     }
 }
 

@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
 pub use self::redundancy::RedundancyLoss;
@@ -25,7 +26,7 @@ use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
 use crate::log::ring::{self, RecoveredRing};
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
-use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan};
+use crate::log::snapshot_file::{ScanError, SnapshotFile, SnapshotScan, is_full_read, read_bytes};
 use crate::log::snapshot_files;
 use crate::membership::MAX_NODES;
 use crate::probe::Probe;
@@ -39,12 +40,14 @@ pub(crate) const HALT_PREFIX: &str = "halt-";
 /// The prefix of the file that keeps an old copy halted. The id of the peer that refused it follows.
 pub(crate) const REFUSED_PREFIX: &str = "refused-";
 /// The maximum number of concurrent reads.
-const MAX_CONCURRENT_READS: usize = 16;
+const MAX_CONCURRENT_READS: Limit<usize> = limit!("recovery-reads", 16, 1..=4);
 /// The number of attempts for each read. With backoff they span just over one second.
+/// Fixed: it sets the documented outage that a recovery outlasts.
 const ATTEMPTS: u32 = 12;
 /// A file counts as corrupt once it has been unreadable for this many rounds of attempts, each
 /// followed by a successful test of the disk. The resulting repair leaves the old files unchanged
 /// until it ends, and keeps retrying the file.
+/// Fixed: it sets the documented outage that a recovery outlasts.
 const ROUNDS: u32 = 2;
 
 /// The result of recovery.
@@ -394,7 +397,7 @@ impl Recovery {
     }
 
     fn submit(&mut self, disk: &mut Disk<'_>) {
-        while self.running.len() < MAX_CONCURRENT_READS {
+        while !MAX_CONCURRENT_READS.is_reached_by(self.running.len()) {
             let Some(job) = self.waiting.pop_front() else {
                 return;
             };
@@ -408,7 +411,7 @@ impl Recovery {
                 ReadTarget::Snapshot(number, offset) => DiskOp::Read {
                     file: numbered_name(snapshot_files::PREFIX, number),
                     offset,
-                    length: READ_BYTES,
+                    length: read_bytes(),
                 },
                 // One extra byte detects a file that is too long.
                 ReadTarget::Promise(file) => DiskOp::Read {
@@ -514,7 +517,7 @@ impl Recovery {
         let complete = match scan.push(bytes) {
             Ok(state) => {
                 *loaded = Some(state).filter(|_| self.loading == Some(number));
-                if bytes.len() == READ_BYTES as usize {
+                if is_full_read(bytes.len()) {
                     let more = ReadTarget::Snapshot(number, scan.offset());
                     self.waiting.push_back(more.job());
                     self.scans.insert(number, scan);

@@ -43,6 +43,7 @@ pub(crate) struct Replayed {
 
 /// The gap in group numbers between a corrupt log and the new log of its repair. No log loses this
 /// many groups to corruption.
+/// Fixed: it is part of a stored format.
 pub(crate) const REPAIR_GROUP_GAP: u64 = 1 << 32;
 
 impl Replayed {

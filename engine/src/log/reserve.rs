@@ -3,6 +3,7 @@
 //! Its content is never read. It grows in the background, in smaller steps as the disk fills up, so
 //! that it can test a full disk for new space without writing much.
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use crate::config::SECTOR;
@@ -14,7 +15,7 @@ use crate::time::Mono;
 pub(crate) const PREFIX: &str = "reserve-";
 
 /// The maximum bytes written between two fsyncs, which bounds the delay of the log's fsyncs.
-const STEP_BYTES: u64 = 1 << 20;
+const STEP_BYTES: Limit<u64> = limit!("reserve-step-bytes", 1 << 20, 4096..=32768);
 
 /// The reserve file and its growth.
 #[derive(Clone, Debug)]
@@ -57,7 +58,7 @@ impl Reserve {
             held_bytes: 0,
             written_bytes: 0,
             target_bytes: 0,
-            step_bytes: STEP_BYTES,
+            step_bytes: STEP_BYTES.get(),
             step: found.map_or(Step::Create, |_| Step::Measure),
             running: None,
             backoff: Backoff::default(),
@@ -92,7 +93,7 @@ impl Reserve {
             disk.remove_after(self.running.take(), file);
         }
         (self.held_bytes, self.target_bytes, self.step) = (0, 0, Step::Create);
-        self.step_bytes = STEP_BYTES;
+        self.step_bytes = STEP_BYTES.get();
     }
 
     /// Whether `op` is the reserve's running operation.
@@ -116,13 +117,13 @@ impl Reserve {
             (Step::Create, Ok(_) | Err(DiskError::Exists)) => self.step = Step::Write,
             (Step::Measure, Ok(DiskOk::Length(length))) => {
                 // A power loss may have left the last step as a hole.
-                self.held_bytes = length.saturating_sub(STEP_BYTES);
+                self.held_bytes = length.saturating_sub(STEP_BYTES.get());
                 self.step = Step::Write;
             }
             (Step::Write, Ok(_)) => self.step = Step::Sync,
             (Step::Sync, Ok(_)) => {
                 (self.held_bytes, self.step) = (self.written_bytes, Step::Write);
-                self.step_bytes = STEP_BYTES.min(2 * self.step_bytes);
+                self.step_bytes = STEP_BYTES.get().min(2 * self.step_bytes);
                 self.backoff.reset();
             }
             (Step::Write | Step::Sync, Err(DiskError::NoSpace)) => {
@@ -164,7 +165,9 @@ impl Reserve {
             Step::Create => DiskOp::Create(file),
             Step::Measure => DiskOp::Length(file),
             Step::Write => {
-                let length = (self.target_bytes - self.held_bytes).min(self.step_bytes);
+                let length = STEP_BYTES
+                    .cap(self.target_bytes - self.held_bytes)
+                    .min(self.step_bytes);
                 self.written_bytes = self.held_bytes + length;
                 DiskOp::Write {
                     file,

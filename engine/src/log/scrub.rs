@@ -7,6 +7,7 @@
 //! parts were unused. Segments from before this boot that only the older snapshot needs are
 //! skipped. On a host that reads through a cache, scrubbing verifies the cache and not the disk.
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 
 use crate::config::SECTOR;
@@ -20,7 +21,7 @@ use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
 /// A file is corrupt after this many consecutive reads of one chunk were invalid or failed.
-pub(crate) const ATTEMPTS: u32 = 5;
+pub(crate) const ATTEMPTS: Limit<u32> = limit!("scrub-attempts", 5, 2..=4);
 
 /// Verifies the files one at a time, in endless rounds.
 #[derive(Clone, Debug)]
@@ -135,7 +136,10 @@ impl Scrubber {
         // A sector that is being written may be invalid for a moment, so retry. A missing file
         // stays missing, and the caller decides whether it was still needed.
         let is_missing = *result == Err(DiskError::NotFound);
-        if status == ScrubStatus::Corrupt && !is_missing && self.failures + 1 < ATTEMPTS {
+        if status == ScrubStatus::Corrupt
+            && !is_missing
+            && !ATTEMPTS.is_reached_by(self.failures + 1)
+        {
             self.failures += 1;
             return None;
         }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskOp, FileName};
 
 use crate::config::SECTOR;
@@ -13,11 +14,27 @@ use crate::log::snapshot_files::{LogPosition, POSITION_TAG, PREFIX};
 use crate::snapshot::{SnapshotId, StateBytes, extend_checksum};
 
 /// The number of sectors in a group, which is the unit of writing. Small in tests.
+/// Fixed: it is part of a stored format.
 pub(crate) const GROUP_SECTORS: u32 = if cfg!(test) { 3 } else { 256 };
 /// The bytes of state in a full group.
+/// Fixed: it is part of a stored format.
 pub(crate) const GROUP_BYTES: usize = GROUP_SECTORS as usize * PAYLOAD_BYTES;
-/// The bytes in one read of a file that is read from start to end. Small in tests.
-pub(crate) const READ_BYTES: u32 = if cfg!(test) { 1 << 10 } else { 1 << 17 };
+/// The sectors in one read of a file that is read from start to end. Small in tests.
+const READ_SECTORS: Limit<usize> = limit!(
+    "snapshot-read-sectors",
+    if cfg!(test) { 2 } else { 256 },
+    1..=8
+);
+
+/// Returns the length of such a read.
+pub(crate) fn read_bytes() -> u32 {
+    (READ_SECTORS.get() * SECTOR) as u32
+}
+
+/// Whether a read that returned `bytes` may have ended before its file.
+pub(crate) fn is_full_read(bytes: usize) -> bool {
+    READ_SECTORS.is_reached_by(bytes / SECTOR)
+}
 
 /// The metadata of a complete snapshot file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use crate::bugs::Bug;
@@ -23,14 +24,17 @@ use crate::snapshot::SnapshotId;
 use crate::time::{Mono, Now};
 
 /// The bit that distinguishes a snapshot's number from a segment's in sector checksums.
+/// Fixed: it is part of a stored format.
 pub(crate) const POSITION_TAG: u64 = 1 << 63;
 /// The number of groups (4 MiB) between two fsyncs. A single fsync of a large snapshot would stall
 /// the log's fsyncs.
+/// Fixed: it counts groups, whose size is part of the format, and no small state fills one.
 const GROUPS_PER_FSYNC: u32 = if cfg!(test) { 2 } else { 32 };
 /// The number of snapshots to keep. The log is not compacted until this many exist.
+/// Fixed: recovery needs a second snapshot to fall back to.
 pub(crate) const RETAINED_SNAPSHOTS: usize = 2;
 /// A file counts as corrupt after this many reads for peers have failed.
-const MAX_FAILED_READS: u32 = 3;
+const MAX_FAILED_READS: Limit<u32> = limit!("snapshot-failed-reads", 3, 1..=1);
 
 pub(crate) const PREFIX: &str = "snap-";
 pub(crate) const TEMPORARY_PREFIX: &str = "new-";
@@ -127,8 +131,9 @@ struct SnapshotShortfall {
 
 /// An exhausted disk waits one backoff for each such part of a snapshot that did not fit, which
 /// limits the attempts to 2 MiB/s.
-const BYTES_PER_WAIT: u64 = 512 << 10;
+const BYTES_PER_WAIT: Limit<u64> = limit!("snapshot-bytes-per-wait", 512 << 10, 512..=16384);
 /// The limit on those backoffs, which is 30 s.
+/// Fixed: it only shortens a wait that `BYTES_PER_WAIT` varies.
 const MAX_WAITS: u64 = 120;
 
 #[derive(Clone, Debug)]
@@ -253,7 +258,10 @@ impl SnapshotFiles {
         match (script.on_disk(op, result, disk)?, &work.step) {
             (Progress::Step(_), _) => None,
             (Progress::Failed(_), _) => {
-                let (bytes, waits) = (work.bytes, MAX_WAITS.min(work.bytes / BYTES_PER_WAIT));
+                let (bytes, waits) = (
+                    work.bytes,
+                    MAX_WAITS.min(work.bytes / BYTES_PER_WAIT.cap(work.bytes + 1)),
+                );
                 self.abandon(disk, probe);
                 if let (Some(work), Err(DiskError::NoSpace)) = (&mut self.pending, result) {
                     work.lack = Some(SnapshotShortfall { bytes, waits });
@@ -340,7 +348,7 @@ impl SnapshotFiles {
             return false;
         };
         kept.failed_reads += 1;
-        if kept.failed_reads < MAX_FAILED_READS {
+        if !MAX_FAILED_READS.is_reached_by(kept.failed_reads) {
             return false;
         }
         self.release_fetched(|file| file == failed, disk);

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskOk, OpId};
 
 use crate::ids::NodeId;
@@ -14,15 +15,15 @@ use crate::log::snapshot_file::SnapshotFile;
 use crate::snapshot::SnapshotChunk;
 
 /// The most bytes in an extent, unless one chunk is larger.
-const MAX_EXTENT_BYTES: u64 = 1 << 18;
+const MAX_EXTENT_BYTES: Limit<u64> = limit!("extent-bytes", 1 << 18, 1..=4096);
 /// The most chunks in an extent.
-const MAX_EXTENT_CHUNKS: u64 = 64;
+const MAX_EXTENT_CHUNKS: Limit<u64> = limit!("extent-chunks", 64, 1..=4);
 /// The most extents that are in memory or being read.
-const MAX_EXTENTS: usize = 16;
+const MAX_EXTENTS: Limit<usize> = limit!("extents", 16, 1..=2);
 /// The most requests that wait for one read. A peer repeats a request that was dropped.
-const MAX_WAITING: usize = 256;
+const MAX_WAITING: Limit<usize> = limit!("extent-waiters", 256, 1..=1);
 /// The maximum size of a chunk in bytes, for any configuration.
-const MAX_CHUNK_BYTES: u64 = 1 << 26;
+const MAX_CHUNK_BYTES: Limit<u64> = limit!("snapshot-chunk-bytes", 1 << 26, 512..=2048);
 
 /// Answers requests for chunks, from memory or by reading the file.
 #[derive(Clone, Debug)]
@@ -61,7 +62,7 @@ impl Extent {
 impl SnapshotReader {
     pub(crate) fn new(chunk_bytes: u32) -> Self {
         Self {
-            chunk_bytes: u64::from(chunk_bytes).min(MAX_CHUNK_BYTES),
+            chunk_bytes: MAX_CHUNK_BYTES.cap(chunk_bytes.into()),
             extents: VecDeque::new(),
         }
     }
@@ -85,15 +86,20 @@ impl SnapshotReader {
                 return Some(extent.chunk(state, &wanted));
             }
             if let Content::Reading(_, waiting) = &mut extent.content
-                && waiting.len() < MAX_WAITING
+                && !MAX_WAITING.is_reached_by(waiting.len())
                 && !waiting.contains(&(to, wanted.clone()))
             {
                 waiting.push((to, wanted));
             }
             return None;
         }
-        let range = chunks((MAX_EXTENT_BYTES / self.chunk_bytes).clamp(1, MAX_EXTENT_CHUNKS));
-        if self.extents.len() >= MAX_EXTENTS {
+        let rest = (file.id.length - at).next_multiple_of(self.chunk_bytes);
+        let range = chunks(
+            MAX_EXTENT_CHUNKS
+                .cap(MAX_EXTENT_BYTES.cap(rest) / self.chunk_bytes)
+                .max(1),
+        );
+        if MAX_EXTENTS.is_reached_by(self.extents.len()) {
             let is_verified = |extent: &Extent| matches!(extent.content, Content::Verified(_));
             let oldest = self.extents.iter().position(is_verified)?;
             self.extents.remove(oldest);

@@ -10,6 +10,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
 use self::prepare::{Replacement, SegmentPreparation};
@@ -33,7 +34,7 @@ use crate::safety_contract;
 use crate::time::{Mono, Now};
 
 /// A group takes no further record once it has this many bytes, because one step encodes it.
-const GROUP_TARGET_BYTES: usize = 4 << 20;
+const GROUP_TARGET_BYTES: Limit<usize> = limit!("write-group-bytes", 4 << 20, 1..=2048);
 
 /// The writer's initial state, from recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -434,7 +435,7 @@ impl LogWriter {
         let mut count = 0;
         self.payload.clear();
         while let Some(next) = self.queue.front() {
-            let is_long = self.payload.len() >= GROUP_TARGET_BYTES;
+            let is_long = GROUP_TARGET_BYTES.is_reached_by(self.payload.len());
             if is_long || self.payload.len() + record::encoded_len(next) > capacity {
                 break;
             }

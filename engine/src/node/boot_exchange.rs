@@ -36,10 +36,11 @@ use crate::status::HaltCause;
 use crate::time::{Mono, Span, earlier};
 use inquiry::Inquiry;
 use peer_boots::PeerBoots;
+use synod_assert::{Limit, limit};
 
 /// The progress of peers is stored at most once in this many maximum election timeouts, since each
 /// write takes two fsyncs. A new boot is stored at once.
-const SAVE_TIMEOUTS: u64 = 4;
+const SAVE_TIMEOUTS: Limit<u64> = limit!("boot-save-timeouts", 4, 1..=3);
 
 /// This node's history, and the latest known boot of each peer.
 #[derive(Clone, Debug)]
@@ -145,7 +146,7 @@ impl BootExchange {
             appended: Default::default(),
             awaited: Default::default(),
             report: Throttle::new(config.election_min, now),
-            save: Throttle::new(config.election_max.times(SAVE_TIMEOUTS), now),
+            save: Throttle::new(config.election_max.times(SAVE_TIMEOUTS.apply()), now),
         }
     }
 

@@ -12,6 +12,7 @@ use crate::status::HaltCause;
 use crate::time::{Mono, Span};
 
 /// The maximum time that a halt waits for its file, since the disk may hang.
+/// Fixed: a shorter wait would lose the file on a slow disk.
 const WRITE_TIMEOUT: Span = Span::from_millis(1000);
 
 /// A halt that is delayed while its file is written.

@@ -13,16 +13,18 @@ mod verdict;
 use std::collections::BTreeMap;
 
 use super::prelude::*;
+use synod_assert::{Limit, limit};
 use verdict::{Round, Verdict, verdict};
 
 /// How often a replica asks silent voters for their digest, unless its state is disputed.
-const MAX_RETRIES: u32 = 3;
+const MAX_RETRIES: Limit<u32> = limit!("digest-retries", 3, 1..=2);
 
 /// The number of maximum election timeouts for which a leader with a disputed state stays in office.
+/// Fixed: short runs reach it.
 const DISPUTE_TIMEOUTS: u64 = 3;
 
 /// The number of rounds that are kept at or below the applied index, and separately above it.
-const KEPT_ROUNDS: usize = 8;
+const KEPT_ROUNDS: Limit<usize> = limit!("digest-rounds", 8, 1..=4);
 
 /// The recent comparisons of a replica.
 #[derive(Clone, Hash, Debug)]
@@ -77,10 +79,10 @@ impl Digests {
     fn trim(&mut self, me: NodeId, applied: Slot) {
         self.rounds
             .retain(|below, round| *below >= applied || round.contains_key(&me));
-        while self.rounds.range(..=applied).count() > KEPT_ROUNDS {
+        while KEPT_ROUNDS.is_exceeded_by(self.rounds.range(..=applied).count()) {
             self.rounds.pop_first();
         }
-        while self.rounds.range(applied.next()..).count() > KEPT_ROUNDS {
+        while KEPT_ROUNDS.is_exceeded_by(self.rounds.range(applied.next()..).count()) {
             self.rounds.pop_last();
         }
         let ahead = self.rounds.range(applied.next()..).next();
@@ -295,7 +297,7 @@ impl Digests {
         for voter in silent {
             self.send(Destination::One(voter), below, true, core);
         }
-        if retries + 1 < MAX_RETRIES || self.is_disputed() {
+        if !MAX_RETRIES.is_reached_by(retries + 1) || self.is_disputed() {
             self.retry_later(now, retries.saturating_add(1), core);
         }
         // A membership change may have made the reported digests decisive.

@@ -31,7 +31,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return false;
         }
         let campaign = self.core.elector.time_since_progress(now);
-        let limit = self.core.config.election_max.times(HUNG_DISK_TIMEOUTS);
+        let limit = self
+            .core
+            .config
+            .election_max
+            .times(HUNG_DISK_TIMEOUTS.get());
         let has_time = campaign.is_some_and(|time| time < limit);
         let is_prepare_current = match self.core.proposer.phase() {
             Phase::Recovering(recovery) => recovery.from == self.core.chosen_below(),

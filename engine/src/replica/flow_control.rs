@@ -5,6 +5,8 @@
 //! flight, unless it and a quorum hold more [room](super::storage::room). It asks for room when that
 //! limit holds a command back, and refuses a command for which no quorum can get it.
 
+use synod_assert::{Limit, limit};
+
 use super::Replica;
 use super::prelude::*;
 use super::storage::peer_space::Shortage;
@@ -13,12 +15,15 @@ use crate::codec::command::commands;
 use crate::command::Command;
 
 /// The bytes in flight that need no room, because the slack in every reserve covers them.
-const ALLOWANCE_BYTES: u64 = 16 << 10;
+const ALLOWANCE_BYTES: Limit<u64> = limit!("flow-allowance-bytes", 16 << 10, 128..=8192);
 /// The most room that a replica holds.
+/// Fixed: it must exceed the largest value.
 const ROOM_MAX_BYTES: u64 = 256 << 20;
 /// More than the bytes of a batch that do not count towards `batch_bytes`.
+/// Fixed: it follows from the format of a batch.
 const BATCH_HEADER_BYTES: u64 = 1 << 10;
 /// A leader asks for room, and a replica refuses it, for this many maximum election timeouts.
+/// Fixed: short runs reach it.
 const LIFETIME_TIMEOUTS: u64 = 4;
 
 #[derive(Clone, Hash, Debug, Default)]
@@ -39,7 +44,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(crate) fn track_room(&mut self) {
         if self.core.options.has_controls() {
             self.flow.is_enabled = true;
-            self.core.proposer.max_bytes = ALLOWANCE_BYTES as usize;
+            self.core.proposer.max_bytes = ALLOWANCE_BYTES.get() as usize;
         }
     }
 
@@ -104,7 +109,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Whether a value of `bytes` is larger than any batch, as only a prepared one can be.
     #[inline]
     fn is_oversized(&self, bytes: u64) -> bool {
-        bytes > ALLOWANCE_BYTES.max(self.core.config.batch_bytes.into()) + BATCH_HEADER_BYTES
+        bytes
+            > ALLOWANCE_BYTES
+                .get()
+                .max(self.core.config.batch_bytes.into())
+                + BATCH_HEADER_BYTES
     }
 
     /// Whether this replica must not log a peer's `value` yet. It then asks its store for room. A
@@ -115,7 +124,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let lacks =
             self.is_oversized(bytes) && self.flow.is_enabled && bytes > self.flow.own.held_bytes;
         if lacks {
-            self.ask_store(now, bytes.next_multiple_of(ALLOWANCE_BYTES));
+            self.ask_store(now, bytes.next_multiple_of(ALLOWANCE_BYTES.get()));
         }
         lacks
     }
@@ -138,7 +147,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Makes this leader ask itself and its peers for room for `bytes`.
     pub(super) fn want_room(&mut self, now: Mono, bytes: u64) {
-        let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES).min(ROOM_MAX_BYTES);
+        let bytes = bytes
+            .next_multiple_of(ALLOWANCE_BYTES.apply())
+            .min(ROOM_MAX_BYTES);
         let earlier = self
             .flow
             .wanted
@@ -164,7 +175,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(super) fn renew_room(&mut self, now: Mono) {
         let in_flight = self.core.proposer.bytes_in_flight() as u64;
-        if in_flight > ALLOWANCE_BYTES && self.flow.is_enabled && now >= self.flow.repeat_at {
+        if in_flight > ALLOWANCE_BYTES.get() && self.flow.is_enabled && now >= self.flow.repeat_at {
             self.provide_for_proposals(now);
         }
         match self.flow.wanted {
@@ -197,7 +208,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(super) fn stop_wanting_room(&mut self) {
         if self.flow.wanted.take().is_some() {
             self.flow.peers.forget_reports();
-            self.core.proposer.max_bytes = ALLOWANCE_BYTES as usize;
+            self.core.proposer.max_bytes = ALLOWANCE_BYTES.get() as usize;
         }
     }
 
@@ -220,7 +231,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     fn is_room_refused(&self, now: Mono, bytes: u64) -> bool {
-        let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES);
+        let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES.get());
         self.has_quorum_with(now, |_| true)
             && !self.has_quorum_with(now, |it| bytes < it.refused_bytes)
     }
@@ -233,7 +244,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let most = held
                 .filter(|bytes| self.has_quorum_with(now, |it| it.held_bytes >= *bytes))
                 .max();
-            self.core.proposer.max_bytes = most.unwrap_or(0).max(ALLOWANCE_BYTES) as usize;
+            self.core.proposer.max_bytes = most.unwrap_or(0).max(ALLOWANCE_BYTES.get()) as usize;
         }
     }
 

@@ -7,6 +7,7 @@ use crate::roles::proposer::Phase1State;
 
 /// The most that a deadline may lie ahead, as a multiple of the longest configured timeout.
 /// Election and retransmission timeouts back off up to this factor.
+/// Fixed: it is the bound that an invariant checks.
 pub(crate) const MAX_DEADLINE_FACTOR: u64 = 8;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {

@@ -29,9 +29,11 @@ use notifications::Notifications;
 
 /// The most bytes of values that may wait for the disk, counting each value as a full batch. Twice
 /// the window is allowed even if it exceeds this.
+/// Fixed: it only lowers `Config::backlog`, which simulations vary.
 const MAX_BACKLOG_BYTES: usize = 1 << 28;
 
 /// The length, kind, slot and ballot of an accept in the log.
+/// Fixed: it is part of a stored format.
 const RECORD_HEADER_BYTES: u64 = 22;
 
 /// The counters of this boot, and the one that another thread may watch.

@@ -11,9 +11,11 @@ use crate::control::ReadIndexId;
 use crate::read::ReadRequest;
 use leader_reads::Reader;
 use replica_reads::execute_read;
+use synod_assert::{Limit, limit};
 
 /// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
-pub(crate) const MAX_READ_BYTES_PER_STEP: usize = 16 << 20;
+pub(crate) const MAX_READ_BYTES_PER_STEP: Limit<usize> =
+    limit!("read-bytes-per-step", 16 << 20, 16..=4096);
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The time on this replica's clock at which its lease ends or has ended, or `None` if it has no
@@ -88,7 +90,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let mut bytes = 0;
         while let Some((reader, below)) = self.reads.pop(self.applied(), &mut self.core) {
             match reader {
-                Reader::Client { from, id, .. } if bytes >= MAX_READ_BYTES_PER_STEP => {
+                Reader::Client { from, id, .. } if MAX_READ_BYTES_PER_STEP.is_reached_by(bytes) => {
                     fx.reply(from, id, Outcome::Busy);
                 }
                 reader => bytes += self.answer_read(reader, below, fx),

@@ -9,12 +9,14 @@ pub(super) mod freshness;
 
 use super::membership::apply_change;
 use super::prelude::*;
+use super::validate::SLOT_DISTANCE;
 use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::codec::command::commands;
 use crate::outbox::{Ack, AfterPromise};
 use crate::roles::acceptor::AcceptDecision;
 
 /// A round number that no heartbeat uses, so a reply with this round confirms no read.
+/// Fixed: it is not a limit.
 const NO_ROUND: u64 = 0;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
@@ -22,8 +24,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// far as one step allows.
     pub(super) fn fill_window(&mut self, now: Mono, fx: &mut Effects) {
         let mut bytes = 0;
-        while bytes < self.core.config.step_bytes() {
+        while bytes < self.core.config.step_bytes().get() {
+            let last = Slot(self.core.chosen_below().0 + SLOT_DISTANCE.get());
             let (proposer, probe) = (&mut self.core.proposer, &mut self.core.probe);
+            proposer.propose_up_to(last);
             let (slot, value) = match proposer.next_recovered() {
                 // Catch-up may have learned the slot without phase 1 reporting it as chosen.
                 Some((slot, _)) if self.core.learner.is_chosen(slot) => continue,
@@ -40,7 +44,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             bytes += value.0.len();
             self.propose(now, slot, value, fx);
         }
-        if bytes >= self.core.config.step_bytes() {
+        if self.core.config.step_bytes().is_reached_by(bytes) {
             self.has_deferred_work = true;
         } else if let Some(bytes) = self.core.proposer.blocked_bytes() {
             self.await_room(now, bytes, fx);
@@ -382,7 +386,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Applies the chosen slots that are next in order, as far as one step allows. Then resumes the
     /// proposals, snapshots, repair and reads that waited for them.
     pub(super) fn apply_chosen(&mut self, now: Mono, fx: &mut Effects) {
-        self.apply_chosen_up_to(now, self.core.config.step_bytes(), fx);
+        self.apply_chosen_up_to(now, self.core.config.step_bytes().get(), fx);
     }
 
     /// Like [`apply_chosen`](Self::apply_chosen), and stops after `max_bytes` of values. The slots

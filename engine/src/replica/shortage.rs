@@ -17,6 +17,7 @@ use crate::status::PeerHealth;
 
 /// After a deletion, writes are retried for this many maximum election timeouts instead of failing,
 /// while a lagging follower fetches the smaller state.
+/// Fixed: short runs reach it.
 const CATCH_UP_TIMEOUTS: u64 = 8;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {

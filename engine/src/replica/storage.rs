@@ -19,6 +19,7 @@ use crate::roles::acceptor::Acceptor;
 use persistence::Persistence;
 use replay::latest_records;
 use replay::{LogContent, log_snapshot_if_ahead};
+use synod_assert::Limit;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Loads the recovered snapshot and records, and applies the values that they show to be
@@ -260,8 +261,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Whether the disk has stalled for more than `timeouts` maximum election timeouts.
-    pub(super) fn disk_hangs(&mut self, now: Mono, timeouts: u64) -> bool {
-        self.disk_stall(now).0 / timeouts > self.core.config.election_max.0
+    pub(super) fn disk_hangs(&mut self, now: Mono, timeouts: Limit<u64>) -> bool {
+        timeouts.is_reached_by(
+            self.disk_stall(now).0 / self.core.config.election_max.0.saturating_add(1),
+        )
     }
 
     /// Whether this leader should resign because of its disk. It should once the followers have

@@ -185,10 +185,10 @@ fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
         }
         replica.core.elector.leads().is_some()
     };
-    assert!(stays(HUNG_DISK_TIMEOUTS, false, &[]));
-    assert!(stays(SLOW_DISK_TIMEOUTS, true, &[1]));
-    assert!(!stays(SLOW_DISK_TIMEOUTS, true, &[1, 2]));
-    assert!(!stays(HUNG_DISK_TIMEOUTS, true, &[1]));
+    assert!(stays(HUNG_DISK_TIMEOUTS.get(), false, &[]));
+    assert!(stays(SLOW_DISK_TIMEOUTS.get(), true, &[1]));
+    assert!(!stays(SLOW_DISK_TIMEOUTS.get(), true, &[1, 2]));
+    assert!(!stays(HUNG_DISK_TIMEOUTS.get(), true, &[1]));
 }
 
 #[test]
@@ -339,7 +339,7 @@ fn read_gets_busy_when_the_queue_is_full() {
 #[test]
 fn read_results_per_step_are_bounded_in_bytes() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    let (key, value) = (&b"k"[..], &vec![7; MAX_READ_BYTES_PER_STEP][..]);
+    let (key, value) = (&b"k"[..], &vec![7; MAX_READ_BYTES_PER_STEP.get()][..]);
     let mut machine = KeyValue::default();
     let put = encoded(Operation::Put { key, value });
     machine.apply(CommandPosition::default(), &put, &mut Vec::new());
@@ -515,7 +515,7 @@ fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
     let (mut replica, _) = replica(None);
     replica.repair = Repair::of(BALLOT);
     replica.start_snapshot(&mut Effects::default());
-    let later = Mono(HUNG_DISK_TIMEOUTS * (replica.core.config.election_max.0 + 1));
+    let later = Mono(HUNG_DISK_TIMEOUTS.get() * (replica.core.config.election_max.0 + 1));
     let mut answers = |mono| {
         let mut fx = Effects::default();
         let heartbeat = Message::Heartbeat {

@@ -4,21 +4,25 @@
 //! room for later ballots, and a huge slot number creates a gap that a leader has to fill. Such a
 //! message is dropped before any role sees it.
 
+use synod_assert::{Limit, limit};
+
 use super::Replica;
 use super::prelude::*;
 use crate::membership::MAX_NODES;
 
 /// The most rounds by which a received ballot may exceed the highest known ballot of its era. A
 /// cluster cannot hold this many elections while a replica is down.
+/// Fixed: a correct cluster must never reach it.
 pub const MAX_ROUND_JUMP: u64 = 1 << 32;
 
 /// The most slots by which an accept or an out-of-order chosen value may be ahead. The distance is
 /// measured from the sender's commit index or from the receiver's highest chosen slot, whichever is
 /// nearer, because a sender that lags far behind may still know a recent slot.
 ///
-/// Senders keep to the same bound. An acceptor ignores an accept that is further ahead of its own
+/// Senders keep to the same bound. A leader holds back, and an acceptor ignores, an accept that is further ahead of its own
 /// commit index, and a page of a promise ends before such an accept.
 pub const MAX_SLOT_DISTANCE: u64 = 1 << 20;
+pub(crate) const SLOT_DISTANCE: Limit<u64> = limit!("slot-distance", MAX_SLOT_DISTANCE, 4..=64);
 
 /// Ends a page of a promise before its first accept that is more than [`MAX_SLOT_DISTANCE`] slots above
 /// `base`, and returns that slot as the start of the next page.
@@ -26,7 +30,7 @@ pub const MAX_SLOT_DISTANCE: u64 = 1 << 20;
 /// An acceptor can hold such an accept because its commit index fell back at a restart, or because
 /// release 0.1.0 wrote its log.
 pub(crate) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<Slot> {
-    let near = votes.partition_point(|vote| vote.slot.since(base) <= MAX_SLOT_DISTANCE);
+    let near = votes.partition_point(|vote| !SLOT_DISTANCE.is_exceeded_by(vote.slot.since(base)));
     let next = votes.get(near).map(|vote| vote.slot);
     votes.truncate(near);
     next
@@ -49,8 +53,8 @@ impl<M: StreamingStateMachine, P> Replica<M, P, M::Checkpoint> {
             ballot.node.0 < nodes && ballot.round <= base.round.saturating_add(MAX_ROUND_JUMP)
         };
         let near = |slot: Slot, chosen_below: Slot| {
-            slot.since(chosen_below) <= MAX_SLOT_DISTANCE
-                || slot.since(self.core.learner.chosen_end()) <= MAX_SLOT_DISTANCE
+            slot.since(chosen_below) <= SLOT_DISTANCE.get()
+                || slot.since(self.core.learner.chosen_end()) <= SLOT_DISTANCE.get()
         };
         match message {
             // A leader or candidate uses a ballot of its own.

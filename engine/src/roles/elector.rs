@@ -10,6 +10,8 @@ mod injected;
 
 use std::fmt::{self, Display, Formatter};
 
+use synod_assert::{Limit, limit};
+
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;
@@ -24,7 +26,7 @@ use crate::time::{Mono, Span};
 pub use crate::released::in_roles_elector::*;
 
 /// The most times that the maximum election timeout is doubled after failed campaigns.
-const MAX_BACKOFF_DOUBLINGS: u32 = 3;
+const MAX_BACKOFF_DOUBLINGS: Limit<u32> = limit!("election-doublings", 3, 1..=2);
 
 /// The election state of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -287,7 +289,7 @@ impl Elector {
         );
         // The first replies may take as long as the promises did.
         let took = self.time_since_progress(now).unwrap_or_default();
-        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS);
+        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS.get());
         self.stand = ElectionState::Leading(ballot);
         self.leader = Some(ballot);
         self.reset_backoff(probe);
@@ -315,7 +317,7 @@ impl Elector {
 
     /// Moves all timers by `pause`, a time up to `now` in which this replica could hear no peer.
     pub(crate) fn skip(&mut self, pause: Span, now: Mono) {
-        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS);
+        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS.get());
         self.wake_at = (self.wake_at + pause).min(now + longest);
         for at in self.answered_at.iter_mut().chain([&mut self.heard_at]) {
             *at = (*at + pause).min(now);
@@ -402,7 +404,7 @@ impl Elector {
     /// Restarts the election timer with a random timeout.
     fn restart_timer<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let (low, high) = self.timeout;
-        let doublings = self.failures.min(MAX_BACKOFF_DOUBLINGS);
+        let doublings = MAX_BACKOFF_DOUBLINGS.cap(self.failures);
         let doublings = self.bug_backoff_is_uncapped(doublings, probe);
         let timeout = self.rng.between(low, Span(high.0 << doublings));
         let timeout = self.bug_dueling_fixed_timeout(timeout, probe);
@@ -511,7 +513,7 @@ mod tests {
         elector.lead(ballot(2, 0), Mono(9000), &mut ());
         assert_eq!(
             elector.deadline(),
-            Mono(9000 + (HIGH.0 << MAX_BACKOFF_DOUBLINGS))
+            Mono(9000 + (HIGH.0 << MAX_BACKOFF_DOUBLINGS.get()))
         );
     }
 
@@ -553,7 +555,7 @@ mod tests {
         (1..10).for_each(|round| elector.campaign(ballot(round, 0), Mono(0), &mut ()));
         let waits = longest(&mut elector);
         assert!(
-            waits > Some(HIGH.0 * 4) && waits <= Some(HIGH.0 << MAX_BACKOFF_DOUBLINGS),
+            waits > Some(HIGH.0 * 4) && waits <= Some(HIGH.0 << MAX_BACKOFF_DOUBLINGS.get()),
             "{waits:?}"
         );
         elector.on_leader(ballot(10, 1), Mono(0), &mut ());

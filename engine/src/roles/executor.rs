@@ -19,6 +19,7 @@ mod versions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::Bytes;
 
 use crate::bugs::{Bug, return_if};
@@ -43,9 +44,9 @@ use lru::SessionLru;
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.
-pub(crate) const MAX_CACHED_REPLIES: usize = 256;
+pub(crate) const MAX_CACHED_REPLIES: Limit<usize> = limit!("session-replies", 256, 2..=16);
 /// The same limit in bytes of cached results. The last result may exceed it.
-const MAX_CACHED_BYTES: usize = 1 << 24;
+const MAX_CACHED_BYTES: Limit<usize> = limit!("session-reply-bytes", 1 << 24, 16..=4096);
 
 /// Replaces the digest `before` with `after` in a sum of digests.
 const fn replace_digest(sum: &mut u64, before: u64, after: u64) {
@@ -535,7 +536,9 @@ impl<M: StreamingStateMachine> Executor<M> {
                 open.drop_replies_below(kept_from);
             }
             // Check the limits only now, after the acknowledged replies have been dropped.
-            if open.replies.len() >= MAX_CACHED_REPLIES || open.bytes >= MAX_CACHED_BYTES {
+            if MAX_CACHED_REPLIES.is_reached_by(open.replies.len())
+                || MAX_CACHED_BYTES.is_reached_by(open.bytes)
+            {
                 break 'answered CommandOutcome::Gone;
             }
             self.scratch.clear();

@@ -26,9 +26,10 @@ pub use state::{
     MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State, PromisePage, PromiseProgress, Proposal,
     QueuedCommand,
 };
+use synod_assert::{Limit, limit};
 
 /// The longest retransmission timeout, as a multiple of the longest configured timeout.
-const MAX_RETRANSMIT_FACTOR: u64 = 7;
+const MAX_RETRANSMIT_FACTOR: Limit<u64> = limit!("retransmit-factor", 7, 1..=4);
 
 /// The proposer's phase, command queue and limits.
 #[derive(Clone, Hash, Debug)]
@@ -56,6 +57,8 @@ pub struct Proposer {
     pub(crate) has_unprepared: bool,
     /// The most bytes of values in flight, apart from those recovered in phase 1.
     pub(crate) max_bytes: usize,
+    /// Whether the next proposal must wait for the commit index, because peers would reject its slot.
+    is_too_far_ahead: bool,
     /// The size of the first queued command once it is prepared, or 0 if that is not known.
     pub(crate) prepared_bytes: usize,
     /// Scratch buffer, empty between batches.
@@ -78,7 +81,7 @@ impl Proposer {
                 config
                     .longest_timeout()
                     .0
-                    .saturating_mul(MAX_RETRANSMIT_FACTOR),
+                    .saturating_mul(MAX_RETRANSMIT_FACTOR.apply()),
             ),
             max_catch_up_wait: config.election_min,
             phase: Phase::Idle,
@@ -87,6 +90,7 @@ impl Proposer {
             alone: Vec::new(),
             has_unprepared: false,
             max_bytes: usize::MAX,
+            is_too_far_ahead: false,
             prepared_bytes: 0,
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),

@@ -17,6 +17,8 @@
 
 use std::ops::ControlFlow;
 
+use synod_assert::{Limit, limit};
+
 use super::FileLog;
 use super::space_state::FullCompaction;
 use crate::ids::Slot;
@@ -26,22 +28,26 @@ use crate::log::store::{Compaction, SpaceLevel, StoreEvent};
 use crate::probe::Probe;
 
 /// A node keeps no reserve while its newest snapshot and the log after it are smaller than this.
-const SMALL_BYTES: u64 = 32 << 10;
+const SMALL_BYTES: Limit<u64> = limit!("unreserved-bytes", 32 << 10, 1024..=16384);
 
 /// Room for a few boots and elections, in blocks. Each fsync of the log takes at least one block.
-const SLACK_BLOCKS: u64 = 16;
+const SLACK_BLOCKS: Limit<u64> = limit!("reserve-slack-blocks", 16, 4..=16);
 
 /// Room for new promise copies, a small segment and the sessions of a snapshot.
+/// Fixed: less would not hold them.
 const SLACK_BYTES: u64 = 16 << 10;
 
 /// The reserve exceeds the snapshot by this fraction of it. The commands that were admitted before
 /// the disk was found full then still fit in the next snapshot, and so do later deletions.
-const MARGIN_DIVISOR: u64 = 16;
+const MARGIN_DIVISOR: Limit<u64> = limit!("reserve-margin-divisor", 16, 2..=64);
 
 /// While deletions arrive, their log may grow to this fraction of the snapshot between snapshots.
-const DELETIONS_DIVISOR: u64 = 4 * MARGIN_DIVISOR;
+fn deletions_divisor() -> u64 {
+    4 * MARGIN_DIVISOR.get()
+}
 
 /// An uncommitted value takes its size in the log, and again in the next snapshot.
+/// Fixed: less would not hold them.
 const COPIES_OF_A_VALUE: u64 = 2;
 
 impl FileLog {
@@ -114,11 +120,11 @@ impl FileLog {
     fn needed_bytes(&self, snapshots: &SnapshotFiles, applied_below: Slot) -> u64 {
         let (snapshot, base) = snapshots.newest();
         let log = self.writer.usage(base, applied_below).to_reserve;
-        snapshot + snapshot / MARGIN_DIVISOR + log + self.slack_bytes()
+        snapshot + snapshot / MARGIN_DIVISOR.apply() + log + self.slack_bytes()
     }
 
     fn slack_bytes(&self) -> u64 {
-        SLACK_BYTES + SLACK_BLOCKS * self.writer.block_bytes()
+        SLACK_BYTES + SLACK_BLOCKS.apply() * self.writer.block_bytes()
     }
 
     fn top_up_reserve(
@@ -130,8 +136,8 @@ impl FileLog {
         let (snapshot, base) = snapshots.newest();
         let usage = self.writer.usage(base, applied_below);
         let used = snapshot + usage.on_disk.max(self.writer.closed_segment_bytes());
-        let headroom = if used < SMALL_BYTES {
-            SMALL_BYTES - used
+        let headroom = if !SMALL_BYTES.is_reached_by(used) {
+            SMALL_BYTES.get() - used
         } else {
             let is_rewrite_due = self.writer.has_too_many_segments;
             let copy = if is_rewrite_due { usage.pinned } else { 0 };
@@ -230,7 +236,7 @@ impl FileLog {
         let (snapshot, base) = snapshots.newest();
         !matches!(self.space.full_compaction, FullCompaction::Done { .. })
             || self.space.has_failed_since_compaction
-            || self.writer.usage(base, Slot(0)).on_disk >= snapshot / DELETIONS_DIVISOR
+            || self.writer.usage(base, Slot(0)).on_disk >= snapshot / deletions_divisor()
     }
 
     /// Advances a full compaction while the log is idle. Returns `Break` until the compaction is

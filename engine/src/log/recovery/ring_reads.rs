@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::DiskOp;
 use synod_port::memory::LINE_BYTES;
 
@@ -10,12 +11,12 @@ use super::{ReadTarget, Recovery};
 use crate::log::ring::file_name;
 use crate::log::ring::layout::{MAX_CAPACITY, OVERHEAD_BYTES, indices};
 
-/// The length of the first reads of a file.
-const READ_BYTES: u64 = 16 << 20;
+/// The length of the first reads of a file, in cache lines.
+const READ_LINES: Limit<u64> = limit!("ring-read-lines", (16 << 20) / LINE_BYTES, 16..=256);
 /// The number of parts into which a failed read is split.
-const PARTS: u64 = 8;
+const PARTS: Limit<u64> = limit!("ring-read-parts", 8, 2..=16);
 /// No read is split while this many are failing. The whole disk may be failing then.
-const MAX_FAILING_READS: usize = 64;
+const MAX_FAILING_READS: Limit<usize> = limit!("ring-failing-reads", 64, 2..=16);
 
 /// The content of a ring's file. Bytes that were not read are zero.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +37,7 @@ impl RingRange {
         DiskOp::Read {
             file: file_name(self.number),
             offset: self.offset,
-            length: u32::try_from(self.length).expect("a read is at most `READ_BYTES` long"),
+            length: u32::try_from(self.length).expect("a read is at most `READ_LINES` long"),
         }
     }
 
@@ -63,8 +64,11 @@ impl Recovery {
             offset: 0,
             length,
         };
-        self.waiting
-            .extend(whole.in_parts_of(READ_BYTES).map(ReadTarget::job));
+        self.waiting.extend(
+            whole
+                .in_parts_of(READ_LINES.cap(length / LINE_BYTES + 1) * LINE_BYTES)
+                .map(ReadTarget::job),
+        );
     }
 
     pub(super) fn on_ring_read(&mut self, range: RingRange, bytes: &[u8]) {
@@ -78,13 +82,16 @@ impl Recovery {
     /// Reads the parts of a `range` whose read has failed. Returns `false` if it is not split.
     pub(super) fn split_ring_read(&mut self, range: RingRange) -> bool {
         if range.length <= LINE_BYTES
-            || self.failed.len() + self.unread.len() >= MAX_FAILING_READS
+            || MAX_FAILING_READS.is_reached_by(self.failed.len() + self.unread.len())
             || self.rereading.is_some()
         {
             return false;
         }
         // The parts go first, so that a failing disk reaches the limit before every read is split.
-        let part_bytes = range.length.div_ceil(PARTS).next_multiple_of(LINE_BYTES);
+        let part_bytes = range
+            .length
+            .div_ceil(PARTS.apply())
+            .next_multiple_of(LINE_BYTES);
         for part in range.in_parts_of(part_bytes).rev() {
             self.waiting.push_front(part.job());
         }

@@ -1,5 +1,6 @@
 //! Writes a ring to a new file with ordinary file operations, and retries until it is durable.
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use super::layout::TEMPORARY_PREFIX;
@@ -8,7 +9,7 @@ use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::segment::numbered_name;
 
 /// The maximum bytes in one write.
-const WRITE_BYTES: usize = 4 << 20;
+const WRITE_BYTES: Limit<usize> = limit!("ring-write-bytes", 4 << 20, 1024..=16384);
 
 /// One attempt to write a new file.
 #[derive(Clone, Debug)]
@@ -37,7 +38,8 @@ impl Relocation {
         let file = numbered_name(TEMPORARY_PREFIX, state.header.number);
         let mut ops = vec![DiskOp::Create(file)];
         let image = state.image();
-        let parts = (0..).step_by(WRITE_BYTES).zip(image.chunks(WRITE_BYTES));
+        let bytes = WRITE_BYTES.cap(image.len());
+        let parts = (0..).step_by(bytes).zip(image.chunks(bytes));
         ops.extend(parts.map(|(offset, data)| DiskOp::Write {
             file,
             offset,

@@ -126,7 +126,7 @@ impl RingScrubber {
             |expected| !matches!(result, Ok(DiskOk::Data(bytes)) if **bytes == *expected),
         );
         self.failures += 1;
-        if is_wrong && self.failures < ATTEMPTS {
+        if is_wrong && !ATTEMPTS.is_reached_by(self.failures) {
             return false;
         }
         self.failures = 0;

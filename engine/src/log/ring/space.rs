@@ -8,6 +8,7 @@ use crate::log::store::{Compaction, SpaceLevel, StoreEvent};
 
 /// The capacity that a ring needs for each byte of room. An election and a rewrite each log an uncommitted
 /// value again, and the last quarter stays free.
+/// Fixed: less would not hold those copies.
 const CAPACITY_PER_ROOM: u64 = 4;
 
 /// The state of a ring's space management.

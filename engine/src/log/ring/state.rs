@@ -17,6 +17,7 @@ use crate::log::promise::PromiseCopy;
 use crate::record::{Record, logged_end};
 
 /// The distance between the positions of a corrupt log and those of its replacement.
+/// Fixed: it is part of a stored format.
 const REPAIR_POSITION_GAP: u64 = 1 << 40;
 
 /// The records that one commit appended.

@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, FileName, OpId};
 use synod_port::memory::{MemoryOp, fence};
 
@@ -28,8 +29,9 @@ use crate::time::Mono;
 use crate::{contract, safety_contract};
 
 /// The bytes of records after which a batch takes no more.
-const BATCH_RECORD_BYTES: u64 = 16 << 20;
+const BATCH_RECORD_BYTES: Limit<u64> = limit!("ring-batch-bytes", 16 << 20, 1..=2048);
 /// Every capacity is a multiple of this.
+/// Fixed: it is part of a stored format.
 const CAPACITY_UNIT: u64 = 4 << 10;
 
 /// The state that one switch makes durable.
@@ -250,8 +252,11 @@ impl RingWriter {
     /// grown may leave no space for an equal one, but it has once shared the disk with a smaller one.
     fn alternate_capacity(&mut self) {
         let (full, header) = (self.durable.header.capacity, &mut self.state.header);
-        let half = (full / 2).next_multiple_of(CAPACITY_UNIT);
-        let tries_half = header.capacity == full && self.state.end - header.tail <= half;
+        let half = (header.capacity / 2).next_multiple_of(CAPACITY_UNIT);
+        // A boot during a repair writes a third ring, beside the corrupt one and the last provisional one.
+        let may_shrink = header.capacity == full
+            || header.replaces != 0 && (full / 16..header.capacity).contains(&half);
+        let tries_half = may_shrink && self.state.end - header.tail <= half;
         header.capacity = if tries_half { half } else { full };
     }
 
@@ -280,7 +285,7 @@ impl RingWriter {
         let (mut count, mut bytes) = (0, 0);
         for record in &self.queue {
             let more = bytes + encoded_len(record) as u64;
-            if batch_bytes(more) > free || bytes >= BATCH_RECORD_BYTES {
+            if batch_bytes(more) > free || BATCH_RECORD_BYTES.is_reached_by(bytes) {
                 break;
             }
             (count, bytes) = (count + 1, more);

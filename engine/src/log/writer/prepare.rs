@@ -1,6 +1,7 @@
 //! Prepares segments: the spare that takes over when the active segment is full, and the
 //! replacement that a boot or an I/O error needs.
 
+use synod_assert::{Limit, limit};
 use synod_port::files::{Bytes, DiskOp, FileName};
 
 use super::{LogWriter, WritePosition, WriterEvent};
@@ -16,11 +17,11 @@ use crate::probe::Probe;
 /// When boots and I/O errors have started more segments than this (8 MiB by default), each further
 /// one makes a snapshot due. An idle cluster takes no other snapshots, so restarts would otherwise
 /// fill its disk. The second snapshot removes the segments.
-const MAX_EARLY_SEGMENTS: usize = 8;
+const MAX_EARLY_SEGMENTS: Limit<usize> = limit!("early-segments", 8, 1..=4);
 
 /// The maximum number of segments that are kept after a rename that reported an error but may have
 /// taken effect.
-const MAX_KEPT_ATTEMPTS: usize = 8;
+const MAX_KEPT_ATTEMPTS: Limit<usize> = limit!("kept-segment-attempts", 8, 0..=1);
 
 /// A segment that is being prepared.
 #[derive(Clone, Debug)]
@@ -92,7 +93,7 @@ impl LogWriter {
         }
         match making.script.operation(step) {
             DiskOp::SyncDir => rescue.is_named = true,
-            DiskOp::Rename { .. } if rescue.attempts.len() < MAX_KEPT_ATTEMPTS => {
+            DiskOp::Rename { .. } if !MAX_KEPT_ATTEMPTS.is_reached_by(rescue.attempts.len()) => {
                 disk.remove(tmp_name(making.number));
             }
             _ => return,
@@ -205,7 +206,7 @@ impl LogWriter {
             records.for_each(|record| extent.add_record(&record));
         }
         let early = self.segments.iter().filter(|extent| extent.started_early);
-        self.has_too_many_segments = early.count() > MAX_EARLY_SEGMENTS;
+        self.has_too_many_segments = MAX_EARLY_SEGMENTS.is_exceeded_by(early.count());
         let has_group = !rescue.payload.is_empty();
         self.has_unreported_segment |= has_group;
         if has_group {

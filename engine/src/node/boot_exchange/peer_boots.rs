@@ -5,6 +5,7 @@ use crate::ids::{Incarnation, NodeId};
 use crate::membership::{MAX_NODES, MemberId, Membership};
 
 /// The most disks that a node remembers: a member and another disk at every address.
+/// Fixed: a node must remember the disks of all members.
 const MAX_DISKS: usize = 2 * MAX_NODES as usize;
 
 /// One boot for each disk, the most recently discovered disk first.

@@ -206,9 +206,10 @@ impl<M: StreamingStateMachine> Downloads<M> {
         contract!(
             probe,
             ChunkWindowIsBounded,
-            download.window.len() <= 2 * MAX_WINDOW_CHUNKS,
-            "{} chunks of a snapshot are requested or buffered, but the window is {MAX_WINDOW_CHUNKS}",
-            download.window.len()
+            download.window.len() <= 2 * MAX_WINDOW_CHUNKS.get(),
+            "{} chunks of a snapshot are requested or buffered, but the window is {}",
+            download.window.len(),
+            MAX_WINDOW_CHUNKS.get()
         );
     }
 }

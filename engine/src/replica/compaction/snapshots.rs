@@ -7,9 +7,11 @@ use std::collections::VecDeque;
 
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::replica::prelude::*;
+use crate::roles::executor::snapshot_loader::LoadError;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use injected::bug_install_older_snapshot;
+use synod_assert::{Limit, limit};
 use write::SnapshotWrite;
 
 /// Where the bytes of a replica's snapshots are.
@@ -80,10 +82,11 @@ impl<M: StreamingStateMachine> LoadedSnapshot<M> {
 }
 
 /// The number of newest snapshots that are retained, with the values since the oldest of them.
+/// Fixed: it must equal the number that the store keeps.
 const RETAINED_SNAPSHOTS: u32 = 2;
 /// A snapshot that a peer is fetching, and the values after it, are retained until more than this
 /// many snapshots have been taken since the peer's last request.
-const RETAINED_WHILE_FETCHED: u32 = 8;
+const RETAINED_WHILE_FETCHED: Limit<u32> = limit!("fetched-snapshot-lifetime", 8, 2..=4);
 
 /// A snapshot that peers may fetch.
 #[derive(Clone, Hash, Debug)]
@@ -100,7 +103,7 @@ impl RetainedSnapshot {
     /// more.
     fn on_fetch<P: Probe>(&mut self, probe: &mut P) {
         if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
-            self.remaining_lifetime = RETAINED_WHILE_FETCHED;
+            self.remaining_lifetime = RETAINED_WHILE_FETCHED.apply();
         }
     }
 }
@@ -290,7 +293,13 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
             return false;
         }
         if let Some(check) = write.check.take() {
-            write.loaded = check.finish(executor).ok();
+            write.loaded = match check.finish(executor) {
+                Err(LoadError::Io(error)) => {
+                    core.halt_for_machine(error, fx);
+                    return false;
+                }
+                loaded => loaded.ok(),
+            };
             contract!(
                 core.probe,
                 SnapshotRestoresState,

@@ -14,6 +14,7 @@ use crate::status::PeerHealth;
 
 /// A peer counts as reachable if it has answered one of this many latest profiles. A peer's profile
 /// counts as current for as many intervals.
+/// Fixed: short runs reach it.
 const RECENT_PROFILES: u64 = 3;
 
 /// The profiles that a replica has received, and the state of its own.

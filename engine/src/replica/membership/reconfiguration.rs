@@ -21,6 +21,7 @@ use crate::replica::injected::bug_raise_ignores_old_members;
 use crate::replica::prelude::*;
 
 /// A member counts as unreachable after this many maximum election timeouts without a greeting.
+/// Fixed: less would refuse changes because of healthy members.
 const SILENT_TIMEOUTS: u64 = 4;
 
 /// The change that a leader works on.

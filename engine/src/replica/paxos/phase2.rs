@@ -2,6 +2,7 @@
 
 use crate::outbox::Ack;
 use crate::replica::prelude::*;
+use crate::replica::validate::SLOT_DISTANCE;
 
 impl<P: Probe> Core<P> {
     #[inline]
@@ -43,9 +44,9 @@ impl<P: Probe> Core<P> {
         false
     }
 
-    /// Tells a proposer that `slot` is already chosen.
+    /// Tells a proposer that `slot` is already chosen, unless it would reject the reply as too far ahead.
     pub fn send_chosen(&self, to: NodeId, slot: Slot, fx: &mut Effects) {
-        if to == self.config.node {
+        if to == self.config.node || SLOT_DISTANCE.is_reached_by(slot.since(self.chosen_below())) {
             return;
         }
         let value = self.chosen_log.get(slot).or(self.learner.unreleased(slot));

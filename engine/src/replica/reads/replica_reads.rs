@@ -214,7 +214,7 @@ impl ReplicaReads {
             if !is_ready(read, applied, &mut core.probe) {
                 return true;
             }
-            if bytes < MAX_READ_BYTES_PER_STEP {
+            if !MAX_READ_BYTES_PER_STEP.is_reached_by(bytes) {
                 bytes += answer(read, executor, core, fx);
             } else {
                 fx.reply(read.from, read.id, Outcome::Busy);

@@ -9,15 +9,17 @@
 mod cleaning;
 mod superseded;
 
+use synod_assert::{Limit, limit};
+
 use crate::log::store::SpaceLevel;
 use crate::outbox::Ack;
 use crate::replica::SLOW_DISK_TIMEOUTS;
 use crate::replica::prelude::*;
-use crate::replica::validate::MAX_SLOT_DISTANCE;
+use crate::replica::validate::SLOT_DISTANCE;
 use superseded::SupersededAccepts;
 
 /// The commit index is logged with the next record once it has advanced by this many slots.
-const COMMIT_RECORD_INTERVAL: u64 = 8;
+const COMMIT_RECORD_INTERVAL: Limit<u64> = limit!("commit-record-interval", 8, 1..=64);
 
 /// The state of a replica's log, apart from the progress of its writes.
 #[derive(Clone, Hash, Debug, Default)]
@@ -102,7 +104,7 @@ impl LogState {
         worthwhile: impl FnOnce() -> bool,
         core: &Core<impl Probe>,
     ) -> bool {
-        let is_near = slot.since(core.chosen_below()) <= MAX_SLOT_DISTANCE;
+        let is_near = !SLOT_DISTANCE.is_exceeded_by(slot.since(core.chosen_below()));
         let has_space = !self.is_low_on_space() || slot < core.acceptor.end() || worthwhile();
         is_near && !core.is_backlog_full() && has_space
     }
@@ -136,7 +138,7 @@ impl LogState {
         is_dispensable: bool,
         core: &Core<impl Probe>,
     ) -> bool {
-        let limit = core.config.election_max.times(SLOW_DISK_TIMEOUTS);
+        let limit = core.config.election_max.times(SLOW_DISK_TIMEOUTS.get());
         let Some(since) = &mut self.low_space_since else {
             return false;
         };
@@ -196,7 +198,7 @@ impl LogState {
             "the commit index {chosen} is below the logged commit index {}",
             self.logged_chosen
         );
-        if chosen.since(self.logged_chosen) >= COMMIT_RECORD_INTERVAL {
+        if COMMIT_RECORD_INTERVAL.is_reached_by(chosen.since(self.logged_chosen)) {
             self.log_commit(chosen, core, fx);
         }
         fx.records.push(record);

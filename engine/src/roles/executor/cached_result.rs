@@ -6,6 +6,7 @@ use std::ops::Deref;
 use synod_port::files::Bytes;
 
 /// The longest inline result, in bytes. With its length it fills a 64-bit word.
+/// Fixed: it is the length of an array, and short results reach it.
 const MAX_INLINE_BYTES: usize = 7;
 
 /// The result of a command. Most results are short, and are stored inline to avoid an allocation

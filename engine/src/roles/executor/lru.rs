@@ -3,10 +3,12 @@
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
+use synod_assert::{Limit, limit};
+
 use crate::ids::{SessionId, Slot};
 
 /// The number of stale entries that are always tolerated.
-const SLACK: usize = 64;
+const SLACK: Limit<usize> = limit!("stale-session-entries", 64, 0..=4);
 
 /// The uses of sessions in slot order. Only a session's latest entry is valid. Stale entries are
 /// dropped when they reach the front, or when they make up more than half of the queue.
@@ -35,7 +37,7 @@ impl SessionLru {
         open: usize,
         active: impl Fn(SessionId) -> Option<Slot>,
     ) {
-        if self.0.len() >= 2 * open + SLACK {
+        if SLACK.is_reached_by(self.0.len().saturating_sub(2 * open)) {
             self.0.retain(|(slot, id)| active(*id) == Some(*slot));
         }
         self.0.push_back((slot, id));

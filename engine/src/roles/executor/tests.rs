@@ -290,13 +290,13 @@ fn evicted_session_stays_closed_unless_the_bug_is_injected() {
 fn full_session_continues_once_replies_are_acknowledged() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
-    for sequence in 0..MAX_CACHED_REPLIES as u64 {
+    for sequence in 0..MAX_CACHED_REPLIES.get() as u64 {
         assert!(matches!(
             fixture.append(session, sequence, 0, b"a"),
             Outcome::Done { .. }
         ));
     }
-    let next = MAX_CACHED_REPLIES as u64;
+    let next = MAX_CACHED_REPLIES.get() as u64;
     assert_eq!(fixture.append(session, next, 0, b"b"), Outcome::SessionGone);
     // The same request again, now acknowledging all earlier replies.
     assert!(matches!(
@@ -310,7 +310,7 @@ fn full_session_continues_once_replies_are_acknowledged() {
 fn cached_results_are_bounded_in_bytes() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
-    let half = vec![b'a'; MAX_CACHED_BYTES / 2];
+    let half = vec![b'a'; MAX_CACHED_BYTES.get() / 2];
     fixture.append(session, 0, 0, &half);
     let mut operation = Vec::new();
     Operation::Get { key: b"line" }.encode(&mut operation);

@@ -1,6 +1,8 @@
 //! The queue of commands that wait for room in the window. They leave in batches. A batch is due
 //! when it is full by count or by bytes, or when its first command has waited for `batch_delay`.
 
+use synod_assert::{Limit, limit};
+
 use super::Proposer;
 use super::state::{Phase, QueuedCommand};
 use crate::codec::command::BatchBuilder;
@@ -12,7 +14,7 @@ use crate::probe::Probe;
 use crate::time::Mono;
 
 /// The bytes of queued commands at which further commands are refused.
-const MAX_QUEUED_BYTES: usize = 256 << 20;
+const MAX_QUEUED_BYTES: Limit<usize> = limit!("queued-bytes", 256 << 20, 32..=4096);
 
 impl Proposer {
     /// Queues a command.
@@ -20,7 +22,7 @@ impl Proposer {
     /// # Errors
     /// Returns the command if the queue is full. The client should retry later.
     pub fn enqueue(&mut self, command: QueuedCommand) -> Result<(), QueuedCommand> {
-        if self.queue.len() >= self.queue_max || self.queued_bytes >= MAX_QUEUED_BYTES {
+        if self.queue.len() >= self.queue_max || MAX_QUEUED_BYTES.is_reached_by(self.queued_bytes) {
             return Err(command);
         }
         self.queued_bytes += command.size();

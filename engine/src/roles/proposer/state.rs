@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use synod_assert::{Limit, limit};
 use synod_port::files::Bytes;
 
 use super::injected::RecoveryBugState;
@@ -14,6 +15,7 @@ use crate::time::{Mono, Span};
 /// The most slots that the proposals in flight may span. Without this limit, a leader could run
 /// arbitrarily far ahead of a lost accept, and every replica would hold the later values in memory.
 pub const MAX_WINDOW_SPAN: u64 = 1 << 16;
+const WINDOW_SPAN: Limit<u64> = limit!("window-span", MAX_WINDOW_SPAN, 1..=16);
 
 /// The phase of the proposer.
 #[derive(Clone, Hash, Debug, Default)]
@@ -42,6 +44,7 @@ pub struct QueuedCommand {
 }
 
 /// An upper bound on the bytes that a batch adds to an operation.
+/// Fixed: it follows from the format of a batch.
 pub(crate) const COMMAND_HEADER_BYTES: usize = 32;
 
 impl QueuedCommand {
@@ -223,7 +226,8 @@ impl Phase2State {
     /// `most` are in flight, and they would span at most [`MAX_WINDOW_SPAN`] slots.
     pub(super) fn has_room_for(&self, slot: Slot, most: usize) -> bool {
         let first = self.in_flight.first();
-        let is_near = first.is_none_or(|(first, _)| slot.since(first) < MAX_WINDOW_SPAN);
+        let span = first.map_or(0, |(first, _)| slot.since(first));
+        let is_near = !WINDOW_SPAN.is_reached_by(span);
         let is_behind_stop = self.is_stopped && slot >= self.next;
         is_near && !is_behind_stop && self.in_flight.len() < most
     }

@@ -1,5 +1,7 @@
 //! Phase 2: the window of proposals in flight, and their retransmission.
 
+use synod_assert::{Limit, limit};
+
 use super::Proposer;
 use super::state::{Phase, Proposal};
 use crate::bugs::Bug;
@@ -11,7 +13,7 @@ use crate::sorted::SortedDeque;
 use crate::time::Mono;
 
 /// The bytes of values after which a step retransmits no more. The other proposals stay due.
-const MAX_RESENT_BYTES: usize = 1 << 20;
+const MAX_RESENT_BYTES: Limit<usize> = limit!("resent-bytes", 1 << 20, 1..=2048);
 
 impl Proposer {
     /// Queues a value recovered in phase 1 until the window has room for it.
@@ -43,6 +45,11 @@ impl Proposer {
         }
     }
 
+    /// Holds back the next proposal while its slot is above `last`.
+    pub(crate) fn propose_up_to(&mut self, last: Slot) {
+        self.is_too_far_ahead = matches!(&self.phase, Phase::Leading(lead) if lead.recovered.front().map_or(lead.next, |(slot, _)| *slot) > last);
+    }
+
     /// Dequeues the next value recovered in phase 1, if the window has room.
     pub fn next_recovered(&mut self) -> Option<(Slot, Value)> {
         let places = self.window_size();
@@ -50,14 +57,15 @@ impl Proposer {
             return None;
         };
         let (slot, _) = lead.recovered.front()?;
-        let takes = lead.has_room_for(*slot, places);
+        let takes = !self.is_too_far_ahead && lead.has_room_for(*slot, places);
         takes.then(|| lead.recovered.pop_front()).flatten()
     }
 
     /// Whether this replica leads, and the window has a slot for a new batch.
     #[inline]
     pub(super) fn has_free_slot(&self) -> bool {
-        matches!(&self.phase, Phase::Leading(lead)
+        !self.is_too_far_ahead
+            && matches!(&self.phase, Phase::Leading(lead)
             if lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size()))
     }
 
@@ -228,7 +236,7 @@ impl Proposer {
         }
         let mut bytes = 0;
         for (slot, proposal) in lead.in_flight.iter_mut() {
-            if proposal.resend_at <= now && bytes < MAX_RESENT_BYTES {
+            if proposal.resend_at <= now && !MAX_RESENT_BYTES.is_reached_by(bytes) {
                 bytes += proposal.value.0.len();
                 let age = now - proposal.since;
                 proposal.resend_at = now + age.min(longest);

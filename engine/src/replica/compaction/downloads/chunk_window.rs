@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use synod_assert::{Limit, limit};
 use synod_port::files::Bytes;
 
 use crate::bugs::Bug;
@@ -13,9 +14,9 @@ use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
 /// The most chunks that are requested or buffered.
-pub(super) const MAX_WINDOW_CHUNKS: u64 = 16;
+pub(super) const MAX_WINDOW_CHUNKS: Limit<u64> = limit!("download-window-chunks", 16, 1..=4);
 /// The most bytes in the window, unless one chunk is larger.
-const MAX_WINDOW_BYTES: u64 = 1 << 20;
+const MAX_WINDOW_BYTES: Limit<u64> = limit!("download-window-bytes", 1 << 20, 1..=4096);
 
 /// The chunks beyond the received prefix of a snapshot.
 #[derive(Clone, Hash, Debug)]
@@ -67,9 +68,8 @@ impl ChunkWindow {
         let delivered = position.saturating_mul(max_delay.0) / (now - at).0.max(1);
         let is_slow = probe.flip(Bug::ChunkWindowIgnoresDelay, delivered <= self.size, false);
         let size = if is_slow { delivered } else { self.size + 1 };
-        self.size = size
-            .min(MAX_WINDOW_BYTES / self.chunk_bytes)
-            .clamp(1, MAX_WINDOW_CHUNKS);
+        let bytes = MAX_WINDOW_BYTES.cap(size.saturating_mul(self.chunk_bytes));
+        self.size = MAX_WINDOW_CHUNKS.cap(bytes / self.chunk_bytes).max(1);
     }
 
     /// Buffers a chunk that arrived before an earlier one, if it was requested.
@@ -100,7 +100,7 @@ impl ChunkWindow {
         for position in 1..=self.size {
             let offset = received + (position - 1) * self.chunk_bytes;
             // Chunks of another length, from an earlier source, may fill the window.
-            let is_full = position > 1 && self.len() >= MAX_WINDOW_CHUNKS;
+            let is_full = position > 1 && self.len() >= MAX_WINDOW_CHUNKS.get();
             if offset < length && !is_full && !self.chunks.contains_key(&offset) {
                 let chunk = Chunk::Requested { at: now, position };
                 self.chunks.insert(offset, chunk);
@@ -152,7 +152,7 @@ mod tests {
             window.on_next_chunk(offset, &bytes, Mono(now), MAX_DELAY, &mut ());
             let offsets = window.fill(offset + 10, 2_000, Mono(now));
             in_flight.extend(offsets.into_iter().map(|offset| (offset, now)));
-            assert!(window.len() <= MAX_WINDOW_CHUNKS);
+            assert!(window.len() <= MAX_WINDOW_CHUNKS.get());
         }
         (now, longest)
     }

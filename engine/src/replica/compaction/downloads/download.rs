@@ -1,6 +1,8 @@
 //! A snapshot that is being fetched from a peer. Its bytes are decoded as they arrive, and not
 //! kept.
 
+use synod_assert::{Limit, limit};
+
 use super::chunk_window::ChunkWindow;
 use crate::ids::NodeId;
 use crate::message::Message;
@@ -10,7 +12,7 @@ use crate::streaming::StreamingStateMachine;
 
 /// A download has stalled after this many unanswered requests in a row, or two per peer if that is
 /// more.
-const MAX_UNANSWERED_REQUESTS: usize = 8;
+const MAX_UNANSWERED_REQUESTS: Limit<usize> = limit!("download-retries", 8, 1..=6);
 
 /// A snapshot that is being fetched in chunks.
 #[derive(Clone, Hash, Debug)]
@@ -51,12 +53,11 @@ impl<M> Download<M> {
     /// result. The last retry asks each peer only once, because every dead peer costs a timeout
     /// while a quorum may be waiting for this replica.
     pub(super) fn is_stalled(&self, peers: usize) -> bool {
-        let limit = if self.is_last_chance {
-            peers
+        if self.is_last_chance {
+            self.unanswered >= peers
         } else {
-            MAX_UNANSWERED_REQUESTS.max(2 * peers)
-        };
-        self.unanswered >= limit
+            MAX_UNANSWERED_REQUESTS.is_reached_by(self.unanswered) && self.unanswered >= 2 * peers
+        }
     }
 
     /// Gives up the requests in flight, and returns the request for the next chunk alone.

@@ -14,6 +14,7 @@ use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::streaming::StreamingStateMachine;
 
 /// Serialisation pauses while more than this many bytes wait for the disk.
+/// Fixed: the store writes only whole groups, whose size is part of its format.
 const WRITE_AHEAD_BYTES: usize = 2 * GROUP_BYTES;
 
 /// A snapshot that is not durable yet.

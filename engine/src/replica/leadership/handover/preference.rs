@@ -5,13 +5,15 @@
 //! as itself for a while. Each further attempt waits twice as long, which bounds the disruption from
 //! a preferred replica that keeps failing.
 
+use synod_assert::{Limit, limit};
+
 use crate::replica::leadership::profiles::{Profiles, profile_lifetime};
 use crate::replica::prelude::*;
 
 /// A preferred voter must stay eligible for this many maximum election timeouts.
-const SETTLE_TIMEOUTS: u64 = 4;
+const SETTLE_TIMEOUTS: Limit<u64> = limit!("handover-settle-timeouts", 4, 1..=3);
 /// The most times that this wait is doubled.
-const MAX_DOUBLINGS: u32 = 5;
+const MAX_DOUBLINGS: Limit<u32> = limit!("handover-doublings", 5, 1..=2);
 
 /// The state of a replica's automatic handovers.
 #[derive(Clone, Hash, Debug, Default)]
@@ -47,9 +49,9 @@ impl Preference {
         let lifetime = profile_lifetime(&core.config);
         let is_same = |it: &Candidate| it.node == node && now - it.checked_at <= lifetime;
         let since = earlier.filter(is_same).map_or(now, |it| it.since);
-        let settle = core.config.election_max.times(SETTLE_TIMEOUTS);
+        let settle = core.config.election_max.times(SETTLE_TIMEOUTS.apply());
         let (attempts, last) = self.attempts;
-        let is_recent = now - last <= settle.times(2 << MAX_DOUBLINGS);
+        let is_recent = now - last <= settle.times(2 << MAX_DOUBLINGS.get());
         let attempts = if is_recent { attempts } else { 0 };
         let wait = settle.times(1 << attempts);
         // A vetoed leader does not wait for its successor to settle, but still backs off.
@@ -73,7 +75,7 @@ impl Preference {
             !may_lead || theirs > own,
             "a leader with priority {own} hands over to {node}, whose priority is {theirs}"
         );
-        self.attempts = ((attempts + 1).min(MAX_DOUBLINGS), now);
+        self.attempts = (MAX_DOUBLINGS.cap(attempts + 1), now);
         true
     }
 }

@@ -2,6 +2,8 @@
 
 use std::hash::{Hash, Hasher};
 
+use synod_assert::limit;
+
 use crate::command::Value;
 use crate::ids::Lsn;
 
@@ -43,7 +45,12 @@ impl SupersededAccepts {
 
     /// Whether the superseded accepts exceed the limit for segments of `segment_bytes`.
     pub(super) fn exceeds_limit(&self, segment_bytes: u32) -> bool {
-        self.bytes > MAX_SUPERSEDED_SEGMENTS * u64::from(segment_bytes) + self.rewritten_bytes
+        limit!(
+            "superseded-bytes",
+            MAX_SUPERSEDED_SEGMENTS * u64::from(segment_bytes),
+            64..=4096
+        )
+        .is_exceeded_by(self.bytes.saturating_sub(self.rewritten_bytes))
     }
 
     /// Resets the count, because a snapshot is coming that lets the old segments be deleted.
