@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::aliases::{COUNTERS, SCENARIOS};
 use crate::fault_entry::FaultEntry;
+use crate::internal::reach::is_reach_key;
 use crate::markers::{ALWAYS, SOMETIMES};
 use crate::summary::{Summary, SweepOutcome, VACUITY_RUNS_MIN};
 use crate::table::count;
@@ -60,7 +61,10 @@ fn unmet(summary: &Summary) -> Vec<String> {
             runs,
         };
         let unreached = totals.milestones.iter().filter(|(name, runs)| {
-            **runs == 0 && !name.starts_with(SOMETIMES) && !name.starts_with(ALWAYS)
+            **runs == 0
+                && !name.starts_with(SOMETIMES)
+                && !name.starts_with(ALWAYS)
+                && !is_reach_key(name)
         });
         milestones.extend(unreached.map(|(name, _)| gap(name, totals.runs)));
         let idle = totals.planned.iter().filter(|(key, runs)| {

@@ -1,6 +1,7 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 pub mod command;
+pub mod reach;
 
 use crate::correlation::FailureCorrelations;
 use crate::summary::Failure;

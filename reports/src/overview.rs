@@ -21,6 +21,7 @@ pub use failures::FailureFiles;
 use markup::{Limits, text};
 pub use series::RunSeries;
 
+use crate::internal::reach;
 use crate::summary::Summary;
 use crate::table::{count, rounded};
 use crate::text::verdicts;
@@ -93,6 +94,16 @@ impl<'a> Overview<'a> {
                 "pairs",
                 "Coverage of fault and feature pairs",
                 coverage::heat_map(&self.summary.coverage, limits),
+            ),
+            (
+                "reach",
+                "Situations and knobs",
+                markup::block("overlaps", &reach::overlap_table(self.summary))
+                    + &limits.table(
+                        "knobs",
+                        &reach::KNOB_HEADING,
+                        &reach::knob_rows(self.summary),
+                    ),
             ),
             ("excused", "Excused runs", failures::excused(self, limits)),
             (

@@ -79,3 +79,8 @@ struct StateMachineGuide;
 #[cfg(doctest)]
 #[doc = include_str!("../docs/guides/assertions.md")]
 struct AssertionGuide;
+
+/// Compiles the Rust example of the guide to knobs.
+#[cfg(doctest)]
+#[doc = include_str!("../docs/guides/knobs.md")]
+struct KnobGuide;

@@ -16,13 +16,18 @@
 mod health;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use synod_adapter::Capabilities;
+use synod_adapter::assert::{collector, knob};
 use synod_adapter::assumptions::{Clocks, Links};
-use synod_adapter::fact::value_hash;
+use synod_adapter::event::Event;
+use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
+use synod_adapter::internal::{MemoryOp, Platform};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
+use synod_adapter::membership::{CommandResult, Deployment, MemberStatus};
 use synod_adapter::process::{
     BugInfo, ClientCodec, ClientReply, Input, Now, Output, ProbeLevel, Process, Refusal, Session,
     Setup, Subject,
@@ -80,10 +85,53 @@ impl Subject for Forwarding {
         Synod.format(setup, node)
     }
 
+    fn format_founder(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format_founder(setup, node, deployment)
+    }
+
+    fn format_new_member(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format_new_member(setup, node, deployment)
+    }
+
+    fn check_founders(&self, founders: &[Node]) -> Result<(), String> {
+        Synod.check_founders(founders)
+    }
+
+    fn versions(&self) -> RangeInclusive<u32> {
+        Synod.versions()
+    }
+
+    fn declared_platform(&self) -> Platform {
+        Platform {
+            has_client_library: true,
+            ..Synod.declared_platform()
+        }
+    }
+
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        self.make_deployed(setup, node, &paxos::default_deployment(setup))
+    }
+
+    fn make_deployed(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Box<dyn Process> {
         let mut options = ClientOptions::default();
         options.attempt_timeout = Span(setup.knobs.election_timeout.1.0);
         options.timeout = Span(CALL_TIMEOUTS * options.attempt_timeout.0);
+        options.max_sessions = knob!("client-sessions", options.max_sessions, 1..=2, per_replica);
         let members = (0..setup.replicas).map(NodeId).collect();
         let merge_delay = setup
             .option(MERGE.name)
@@ -100,6 +148,9 @@ impl Subject for Forwarding {
             checks_contracts: setup.probe == ProbeLevel::Full,
             is_active: setup.option(APPLICATION.name) == Some("active"),
             position: Slot(0),
+            stops: false,
+            connecting: BTreeSet::new(),
+            connects_hang: knob!("connects-hang", 0, 1..=1, per_replica) == 1,
             boot: 0,
             is_ready: false,
             connections: BTreeMap::new(),
@@ -108,7 +159,17 @@ impl Subject for Forwarding {
             replies: BTreeMap::new(),
             local_requests: VecDeque::new(),
         };
-        let mut deployment = paxos::default_deployment(setup);
+        // The reports of situations can trigger faults, so they must not depend on the instrumentation level.
+        let probe = if setup.probe.emits_facts() {
+            setup.probe
+        } else {
+            ProbeLevel::Facts
+        };
+        let setup = &Setup {
+            probe,
+            ..setup.clone()
+        };
+        let mut deployment = deployment.clone();
         if front.is_active {
             deployment.version = versions::UPGRADED;
         }
@@ -155,6 +216,10 @@ impl Subject for Forwarding {
         it.reads_wall_clock = false;
         it.snapshots_when_asked = true;
         it.has_leases = true;
+        it.has_persistent_memory_log = true;
+        it.reconfigures = true;
+        it.has_learners = true;
+        it.transfers_leadership = true;
         it
     }
 
@@ -189,6 +254,12 @@ struct FrontEnd {
     checks_contracts: bool,
     /// Whether the application makes calls of its own.
     is_active: bool,
+    /// Whether the application stops the client after its next calls.
+    stops: bool,
+    /// Whether an attempt to connect to an unreachable peer hangs, instead of failing at once.
+    connects_hang: bool,
+    /// The peers to which such an attempt hangs.
+    connecting: BTreeSet<Node>,
     /// The highest position of an answer so far.
     position: Slot,
     /// A random number that identifies this boot.
@@ -208,15 +279,55 @@ struct Replica {
     front: FrontEnd,
 }
 
+/// Tells the simulator of a situation that this adapter hides from it. `sometimes!` would be listed in every harness.
+fn report(situation: &'static str) {
+    collector::record(collector::Kind::Sometimes, situation, true, String::new);
+}
+
 impl Replica {
+    /// Consumes the engine's events, which name its own sessions and not those of the simulated clients.
+    fn report_situations(&mut self) {
+        let (mut facts, mut events) = (Vec::new(), Vec::new());
+        self.engine.facts(&mut facts);
+        self.engine.events(&mut events);
+        if self.front.is_ready
+            && facts
+                .iter()
+                .any(|fact| matches!(fact, Fact::Installed { .. }))
+        {
+            report("snapshot-install");
+        }
+        if events.iter().any(|event| matches!(event, Event::LeaseRead)) {
+            report("lease-read");
+        }
+    }
+
     fn step_engine(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let mut outputs = Vec::new();
         self.engine.step(now, input, &mut outputs);
+        self.report_situations();
         let front = &mut self.front;
         for output in outputs {
             match output {
                 Output::Send { to, bytes } => out.push(send(to, ENGINE, &bytes)),
-                Output::Reply { to: LOCAL, bytes } => front.on_reply(now, front.node, &bytes),
+                Output::Reply { to: LOCAL, bytes } => {
+                    let is_read = || {
+                        matches!(
+                            decode_reply(&bytes),
+                            Ok((
+                                _,
+                                Reply {
+                                    outcome: Outcome::Read { .. },
+                                    ..
+                                }
+                            ))
+                        )
+                    };
+                    if self.engine.is_leader() == Some(false) && is_read() {
+                        report("replica-read");
+                    }
+                    front.on_reply(now, front.node, &bytes);
+                }
                 Output::Reply { to, bytes } => {
                     let peer = front
                         .connections
@@ -239,11 +350,27 @@ impl Process for Replica {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let front = &mut self.front;
         front.health.on_step(Mono(now.mono));
+        if !front.connecting.is_empty() {
+            front.health.disturb(Mono(now.mono));
+        }
         match input {
-            Input::Request { from, bytes } => front.on_request(now, from, bytes, out),
+            Input::Request { from, bytes } => {
+                if let Some(status) = self.engine.membership() {
+                    front.client.set_members(
+                        status
+                            .configuration
+                            .voters
+                            .iter()
+                            .map(|it| NodeId(it.node.0))
+                            .collect(),
+                    );
+                }
+                front.on_request(now, from, bytes, out);
+            }
             Input::Connected { peer, .. } => {
                 front.last_connection.0 = front.last_connection.0.saturating_add(1);
                 front.connections.insert(peer, front.last_connection);
+                front.connecting.remove(&peer);
                 front.client.on_connected(NodeId(peer.0));
             }
             Input::Disconnected { peer, .. } => {
@@ -316,10 +443,20 @@ impl Process for Replica {
         }))
     }
 
-    fn facts(&mut self, _: &mut Vec<synod_adapter::fact::Fact>) {
-        // The engine's events name its own sessions, which no simulated client has.
-        self.engine.facts(&mut Vec::new());
-        self.engine.events(&mut Vec::new());
+    fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {
+        self.engine.memory_ops(into);
+    }
+
+    fn membership(&self) -> Option<MemberStatus> {
+        self.engine.membership()
+    }
+
+    fn command_result(&self) -> Option<CommandResult> {
+        self.engine.command_result()
+    }
+
+    fn refusal_reason(&self) -> Option<String> {
+        self.engine.refusal_reason()
     }
 
     fn bug(&self) -> (u64, u64) {
@@ -364,9 +501,7 @@ impl FrontEnd {
         } else {
             Slot(0)
         };
-        if self.is_active && action == 0 {
-            self.client.stop();
-        }
+        self.stops |= self.is_active && action == 0;
         if self.is_active && call.action == Action::Get && action < 128 {
             let freshness = if bound < 128 {
                 Freshness::Within(Span::from_millis(bound.into()))
@@ -424,14 +559,28 @@ impl FrontEnd {
         for (call, caller) in due.into_iter().flat_map(|it| it.1) {
             self.client.submit(Mono(now.mono), call, caller);
         }
+        if std::mem::take(&mut self.stops) {
+            self.client.stop();
+        }
         while let Some(action) = self.client.poll(Mono(now.mono)) {
             match action {
                 // The simulator opens connections by itself, so this one cannot be opened now.
                 ClientAction::Connect(node) => {
                     self.health.disturb(Mono(now.mono));
-                    self.client.on_disconnected(Mono(now.mono), node);
+                    if self.connects_hang {
+                        self.connecting.insert(Node(node.0));
+                    } else {
+                        self.client.on_disconnected(Mono(now.mono), node);
+                    }
                 }
                 ClientAction::Send { to, frame } => {
+                    assert!(
+                        !self.checks_contracts
+                            || frame
+                                .session()
+                                .is_none_or(|it| self.client.uses_session(it)),
+                        "contract ClientOwnsItsSessions: the client sends a write in a session that it has given up"
+                    );
                     self.health.on_request(Mono(now.mono), frame.id());
                     let bytes = frame.encode(&mut Vec::new(), self.cluster);
                     if to.0 == self.node.0 {

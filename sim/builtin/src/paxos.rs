@@ -13,7 +13,9 @@ pub(crate) mod policies;
 pub(crate) mod prepared;
 mod probe;
 pub mod reader;
+mod replica_settings;
 mod state_file;
+mod trials;
 pub(crate) mod versions;
 
 use std::ops::RangeInclusive;
@@ -23,6 +25,7 @@ use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
+use synod_adapter::internal::Platform;
 use synod_adapter::membership::{CommandResult, Deployment, MemberStatus, VersionedFeature};
 use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
@@ -34,6 +37,7 @@ use synod_engine::config::Config;
 use synod_engine::drift::DriftBound;
 use synod_engine::fact::Fact as EngineFact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
+use synod_engine::internal::set_first_machine_version;
 use synod_engine::io;
 use synod_engine::key_value::KeyValue;
 use synod_engine::log::{LogMedium, RingSize};
@@ -42,6 +46,7 @@ use synod_engine::node::Node as EngineNode;
 use synod_engine::notification::Notification;
 use synod_engine::options::Options;
 use synod_engine::probe::Probe;
+use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
 use synod_port::memory::MemoryOp;
@@ -83,7 +88,11 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Vec<(FileName, Vec<u8>)> {
-        EngineNode::<KeyValue, ()>::format_on(&config(setup, node, deployment), medium(setup))
+        let config = &config(setup, node, deployment);
+        match medium(setup) {
+            LogMedium::Files => EngineNode::<KeyValue, ()>::format(config),
+            medium => EngineNode::<KeyValue, ()>::format_on(config, medium),
+        }
     }
 
     fn format_new_member(
@@ -92,10 +101,11 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Vec<(FileName, Vec<u8>)> {
-        EngineNode::<KeyValue, ()>::format_new_member_on(
-            &config(setup, node, deployment),
-            medium(setup),
-        )
+        let config = &config(setup, node, deployment);
+        match medium(setup) {
+            LogMedium::Files => EngineNode::<KeyValue, ()>::format_new_member(config),
+            medium => EngineNode::<KeyValue, ()>::format_new_member_on(config, medium),
+        }
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
@@ -145,6 +155,14 @@ impl Subject for Synod {
         it.byte_thresholds = &[96, 484];
         it.max_stall_heartbeats = Some(4);
         it
+    }
+
+    fn declared_platform(&self) -> Platform {
+        Platform {
+            has_built_in_knobs: true,
+            session_knobs: &["session-replies", "session-reply-bytes"],
+            ..Platform::default()
+        }
     }
 
     fn bugs(&self) -> Vec<BugInfo> {
@@ -205,7 +223,7 @@ impl Subject for Synod {
 pub(crate) enum HostKind {
     /// The simulator's clients and operator talk to the node.
     Bare,
-    /// [`Forwarding`](crate::forwarding::Forwarding), which has the client library and no operator.
+    /// [`Forwarding`](crate::forwarding::Forwarding), which has the client library.
     Server,
 }
 
@@ -215,8 +233,9 @@ pub(crate) fn make(
     deployment: &Deployment,
     host: HostKind,
 ) -> Box<dyn Process> {
-    let (config, mut options) = (config(setup, node, deployment), options(setup, deployment));
+    let (mut config, mut options) = (config(setup, node, deployment), options(setup, deployment));
     policies::apply(setup, node, &mut options);
+    replica_settings::vary(&mut config, &mut options);
     // Each probe type instantiates the engine again, so only two types are used.
     match (setup.probe, setup.bug.as_deref().and_then(Bug::named)) {
         (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
@@ -321,6 +340,7 @@ struct EngineProcess<P: FactSource> {
     /// Set if the state machine is persistent.
     state_file: Option<StateFile>,
     application: Option<Box<Application>>,
+    trials: Option<Box<trials::Trials>>,
     /// Set if the application is active, or the host is a [`HostKind::Server`].
     notified: Option<NotifiedState>,
     host: HostKind,
@@ -349,14 +369,23 @@ fn new_process<P: FactSource>(
     let is_server = host == HostKind::Server;
     let is_active = setup.option(APPLICATION.name) == Some("active");
     let application = is_active.then(|| Box::new(Application::new(&mut options, is_server)));
+    // An injected bug that took effect only in a copy would not count as triggered.
+    let trials = trials::Trials::new(&config, is_active)
+        .filter(|_| probe.contracts() && setup.bug.is_none());
+    let first_machine_version = *machine.machine_versions().end();
     let node = if is_persistent {
         EngineNode::persistent(config, options, machine, probe)
     } else {
         EngineNode::with_options(config, options, machine, probe)
     };
+    let mut node = node.expect("the scenario's engine settings are valid");
+    if is_server {
+        set_first_machine_version(&mut node, first_machine_version);
+    }
     Box::new(EngineProcess {
+        trials: trials.map(Box::new),
         state_file: is_persistent.then(StateFile::new),
-        node: node.expect("the scenario's engine settings are valid"),
+        node,
         application,
         notified: (is_active || is_server).then(NotifiedState::default),
         host,
@@ -427,9 +456,15 @@ impl<P: FactSource> EngineProcess<P> {
         {
             notified.check(&self.node, now);
         }
+        if let Some(trials) = &mut self.trials {
+            trials.before_step(&self.node, now, &input);
+        }
         match self.parts(out) {
             (node, Some(application), mut sink) => application.step(node, now, input, &mut sink),
             (node, None, mut sink) => node.step(now, input, &mut sink),
+        }
+        if let Some(application) = self.application.as_mut().filter(|it| !it.notes.is_empty()) {
+            out.splice(0..0, application.notes.drain(..).map(Output::Note));
         }
         divergence::explain_halt(&self.node, out);
     }

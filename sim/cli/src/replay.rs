@@ -13,6 +13,7 @@ use synod_check::verdict::OUT_OF_MEMORY;
 use synod_core::run::{Recording, RunSpec};
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::fingerprint::untagged;
+use synod_reports::internal::reach::is_reach_key;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
@@ -515,7 +516,7 @@ fn header(
             ("milestones", &record.milestones, COUNTERS),
             ("comparisons per check", &record.checks, CHECKS),
         ] {
-            let counts = counts.iter();
+            let counts = counts.iter().filter(|(key, _)| !is_reach_key(key));
             let list = Vec::from_iter(
                 counts.map(|(name, times)| format!("{} {times}", aliases.shown(name))),
             );

@@ -16,6 +16,7 @@ use synod_check::verdict::PANIC;
 use synod_core::run;
 use synod_reports::aliases::{CHECKS, KEYS, run_name};
 use synod_reports::fingerprint::untagged;
+use synod_reports::internal::reach;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::table::count;
@@ -138,6 +139,9 @@ pub struct SweepArgs {
     /// Also write the JUnit XML report to this file
     #[arg(long, env = "SYNOD_JUNIT", value_name = "FILE")]
     junit: Option<PathBuf>,
+    /// Also print how many runs reached each drawn knob, and each pair of situations
+    #[arg(long, env = "SYNOD_COVERAGE", value_parser = clap::builder::FalseyValueParser::new())]
+    coverage: bool,
     /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
@@ -531,6 +535,14 @@ fn sweep(
 
     let written = written.then_some(path.as_path());
     let status = report.publish(|verdict| {
+        match (
+            arguments.coverage.then(|| reach::tables(&summary)),
+            arguments.format == Format::default(),
+        ) {
+            (Some(tables), true) => print(&format!("{tables}\n")),
+            (Some(tables), false) => terminal::progress_line(global, &tables),
+            (None, _) => {}
+        }
         show(&summary, verdict, &info, written, arguments.format, global);
         print_reproduce_commands(&summary.failures, &shrunk, &info, &path);
     });

@@ -6,6 +6,7 @@
 
 use synod_adapter::ids::Node;
 
+use crate::conditions::occurs;
 use crate::fault::Fault;
 use crate::model::{FaultForm, Nemesis, Scenario};
 use crate::plan::faults::Targets;
@@ -103,6 +104,13 @@ pub(crate) fn situation(scenario: &Scenario, seed: u64) -> Scenario {
     for (position, condition) in (3..).zip(&mut scenario.conditions) {
         let die = &mut dice.stream(PlanKey::Swarm, position);
         draw_density(&mut condition.faults, die);
+        // A layer that changes the members makes the fault budget follow them, so only its own seeds may keep it.
+        if !occurs(
+            &condition.chance,
+            &mut dice.stream(PlanKey::Condition, position - 3),
+        ) {
+            condition.faults.faults.clear();
+        }
     }
     scenario
 }
@@ -131,7 +139,7 @@ fn draw_density(nemesis: &mut Nemesis, die: &mut PlanStream<'_>) {
 }
 
 /// Draws from `low..=high` with a probability that is inversely proportional to the number.
-fn log_uniform(low: i64, high: i64, die: &mut PlanStream<'_>) -> i64 {
+pub(crate) fn log_uniform(low: i64, high: i64, die: &mut PlanStream<'_>) -> i64 {
     if low <= 0 || high <= low {
         return high;
     }

@@ -51,10 +51,12 @@ pub struct RandomCondition {
     pub(crate) steps: Vec<StepTiming>,
 }
 
-/// Whether a fault affects the fault budget, or the engines that can run a scenario.
-const fn changes_the_scenario(fault: &FaultForm) -> bool {
+/// Whether only the script and the nemesis may have a fault, because its targets or its order matter to the fault budget.
+fn changes_the_scenario(fault: &FaultForm) -> bool {
     let kind = fault.definition();
-    kind.has(Trait::DestroysData) || kind.has(Trait::Operator) || kind.has(Trait::OptIn)
+    kind.has(Trait::DestroysData)
+        || kind.has(Trait::Operator) && fault.verb() != "reconfigure"
+        || kind.has(Trait::OptIn)
 }
 
 impl StepConverter<'_> {
@@ -82,7 +84,7 @@ impl StepConverter<'_> {
                         entry.fault.verb()
                     ),
                     "not allowed here",
-                    "a fault that destroys data, or changes members or versions, belongs in a \
+                    "a fault that destroys data, replaces a member or changes versions, belongs in a \
                      [[step]] or a [[nemesis.fault]]",
                 ),
                 entry => faults.extend(entry),

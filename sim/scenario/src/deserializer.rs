@@ -282,6 +282,7 @@ mod tests {
             let mut document = DeTable::parse(text).unwrap();
             document.get_mut().remove(crate::matrix::KEY);
             document.get_mut().remove("adaptive");
+            document.get_mut().remove(crate::knobs::KEY);
             crate::aliases::respell(document.get_mut(), &crate::test_names::names());
             crate::layers::Layers::lower(document.get_mut()).unwrap();
             crate::sometimes::lower(document.get_mut()).unwrap();

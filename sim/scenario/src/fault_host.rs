@@ -96,9 +96,13 @@ pub enum Operation {
     /// Starts a contest for a lock with this time to live.
     Lock(Span),
     /// Ends the workload, and delays the writes after the heal.
-    Quiesce,
+    Quiesce {
+        keeps_reads: bool,
+    },
     /// Writes each key of the workload once.
     Preload,
+    /// Writes this many keys that the workload does not use, with values of this many bytes.
+    PreloadCold(u32, u32),
     /// Leaves this much free space, in parts per million of the space in use.
     LimitDiskRoom(u32),
     /// Runs the maintenance command of this name, or a random one.

@@ -11,6 +11,7 @@ use crate::default_suite::DefaultSuite;
 use crate::fault::{Partition, ReplicaTarget, Side};
 pub use crate::fault_class::{FaultClass, class_of, is_within};
 pub use crate::fault_host::Traffic;
+pub use crate::knobs::{foreign_knob, is_knob_option, knob_values, offer_knobs, planned_knobs};
 pub use crate::observed_trigger::ObservedTrigger;
 use crate::problem::{Problem, Source, Warning};
 use crate::select::ReplicaSelection;

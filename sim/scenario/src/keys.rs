@@ -153,6 +153,18 @@ pub static FILE: Table = Table::new(
         /// ```
         "engine": ValueKind::Table(&settings::ENGINE);
 
+        /// The engine's [knobs](../guides/knobs.md): internal limits and settings that a seed may draw.
+        ///
+        /// Any other key than those below names a knob. Its value is an integer in the knob's range, or `"default"`,
+        /// which keeps it from being drawn. For a `per_replica` knob, `NAME.r2` takes the value at r2, or a list of
+        /// values that its boots take in turn. A reproducer ignores an invalid knob, with a warning.
+        ///
+        /// ```toml
+        /// [knobs]
+        /// chance = "0%..50%"
+        /// ```
+        "knobs": ValueKind::Table(&crate::knobs::TABLE);
+
         /// The latency and the background faults of all links, including those of clients.
         ///
         /// After the heal, `loss`, `duplicate` and `corrupt` are each capped at 0.1%.

@@ -68,6 +68,7 @@ mod key_types;
 mod keys;
 #[doc(hidden)]
 pub mod kinds;
+mod knobs;
 mod layers;
 pub mod library;
 mod lint;

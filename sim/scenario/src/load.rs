@@ -276,17 +276,29 @@ fn read_cell<'i>(
         problems.extend(respell(document.get_mut(), names));
     }
     crate::subject_form::spell_scalars(document.get_mut());
+    let whole = document.clone();
+    // A reproducer stays readable after its engine has dropped a knob, or has narrowed its range.
+    let is_reproducer = document.get_ref().contains_key("repro");
+    let knobs = crate::knobs::take_values(
+        document.get_mut(),
+        if is_reproducer {
+            warnings
+        } else {
+            &mut problems
+        },
+    );
     let (errors, unmatched) = validate_keys::check_with_warnings(document.get_ref(), names, source);
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {
-        let mut lowered = document.clone();
+        let mut lowered = document;
         let layers = Layers::lower(lowered.get_mut()).map_err(|error| vec![error])?;
         let file = deserialize_file(lowered).map_err(|error| vec![error])?;
         let clock_demands = lint::subject::clock_demands(&file, source);
         let mut scenario = check::check_with_warnings(name, file, source, warnings)?;
         layers.attach(&mut scenario.conditions, source);
-        let content_hash = content_hash(document.get_ref(), &scenario);
+        let content_hash = content_hash(whole.get_ref(), &scenario);
+        scenario.own.extend(knobs);
         return Ok(LoadedCell {
             scenario,
             content_hash,
@@ -309,6 +321,7 @@ pub(crate) const RECORDED_KEYS: [&str; 4] = ["exec", "server", "binary", "cpu"];
 pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
     crate::sometimes::lower(document.get_mut())?;
     let adaptive = document.get_mut().remove("adaptive");
+    let mut options = crate::knobs::lower_chances(document.get_mut())?;
     let added = qualifiers::lift(document.get_mut())?;
     // The recorded command is dropped here, so that no later code can run it.
     if let Some(DeValue::Table(repro)) = document.get_mut().get_mut("repro").map(Spanned::get_mut) {
@@ -323,12 +336,18 @@ pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<Fil
     if let Some(flag) = adaptive
         && deserialize::<bool>(&flag)?
     {
-        let empty = || Spanned::new(flag.span(), Default::default());
-        let own = &mut file.subject.get_or_insert_with(empty).get_mut().own;
-        own.insert(
+        options.insert(
             crate::adaptive::MARK.to_owned(),
             crate::value::Choice(Vec::new()),
         );
+    }
+    if !options.is_empty() {
+        let empty = || Spanned::new(0..0, Default::default());
+        file.subject
+            .get_or_insert_with(empty)
+            .get_mut()
+            .own
+            .extend(options);
     }
     Ok(file)
 }

@@ -119,7 +119,7 @@ impl Scenario {
         }
     }
 
-    /// Returns the faults of the script, then those of the nemesis, without their qualifiers. The
+    /// Returns the faults of the script, those of the nemesis and the membership changes of conditions, without their qualifiers. The
     /// entries that an adaptive scenario leaves out are omitted.
     pub fn faults(&self) -> impl Iterator<Item = &FaultForm> {
         let steps = self.steps.iter().filter_map(|step| {
@@ -130,7 +130,11 @@ impl Scenario {
             }
         });
         let random = self.nemesis.iter().flat_map(|nemesis| &nemesis.faults);
-        let random = random.filter(|entry| entry.weight > 0 || !self.is_adaptive());
+        let of_conditions = self.conditions.iter().flat_map(|it| &it.faults.faults);
+        let changes = of_conditions.filter(|entry| entry.fault.definition().has(Trait::Membership));
+        let random = random
+            .chain(changes)
+            .filter(|entry| entry.weight > 0 || !self.is_adaptive());
         steps
             .chain(random.map(|entry| &entry.fault))
             .map(FaultForm::unqualified)

@@ -56,6 +56,8 @@ pub fn schema(names: &Names) -> Value {
     root.insert("definitions".into(), faults.chain(shared).collect());
     root.insert("$id".into(), json!("urn:synod:scenario:1"));
     root.insert("title".into(), json!("Synod scenario, format 1"));
+    root["properties"][crate::knobs::KEY]["additionalProperties"] =
+        json!({ "anyOf": [{ "type": ["integer", "object"] }, { "const": "default" }] });
     schema
 }
 
@@ -421,7 +423,10 @@ mod tests {
     #[test]
     fn schema_has_every_key_of_the_built_in_scenarios() {
         for (name, text) in crate::embedded::files() {
-            assert_covered(&toml::Value::Table(text.parse().unwrap()), &SCHEMA, name);
+            let mut file: toml::Table = text.parse().unwrap();
+            // The names of knobs depend on the engine.
+            file.remove(crate::knobs::KEY);
+            assert_covered(&toml::Value::Table(file), &SCHEMA, name);
             assert!(
                 text.starts_with("#:schema "),
                 "{name} must start with a `#:schema` line"

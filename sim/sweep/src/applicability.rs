@@ -13,7 +13,7 @@ use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::internal::{class_of, lifted_assumptions};
+use synod_scenario::internal::{class_of, foreign_knob, is_knob_option, lifted_assumptions};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw_without_random_faults;
 use synod_scenario::plan::{self, Plan};
@@ -128,6 +128,12 @@ pub fn why_inapplicable(
     if let Some(reason) = storage::unsupported(subject, scenario) {
         return Some(format!("{} {reason}", scenario_name));
     }
+    if let Some(name) = foreign_knob(scenario, subject) {
+        return Some(format!(
+            "{scenario_name} sets `knobs.{name}`, which `{}` does not have",
+            subject.name()
+        ));
+    }
     let own = subject.settings();
     let is_known = |name: &str, value: &String| {
         let setting = own.iter().find(|setting| setting.name == name);
@@ -137,7 +143,7 @@ pub fn why_inapplicable(
     };
     let unsupported = scenario.own.iter().find(|(name, choice)| {
         let mut values = choice.0.iter();
-        !values.all(|value| is_known(name, value))
+        !is_knob_option(name) && !values.all(|value| is_known(name, value))
     });
     if let Some((name, _)) = unsupported {
         return Some(format!(

@@ -12,6 +12,7 @@ use std::time::Instant;
 use serde::Serialize;
 use serde_json::Value;
 use synod_reports::FaultEntry;
+use synod_reports::internal::reach::is_reach_key;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
@@ -227,7 +228,10 @@ fn count_baseline(plan: &EvaluationOptions, baseline: &[ResultLine], report: &mu
             verdict if verdict.is_failure() => report.failed.push(failed()),
             _ => {}
         }
-        let reached = record.milestones.iter().filter(|(_, times)| **times > 0);
+        let reached = record
+            .milestones
+            .iter()
+            .filter(|(key, times)| **times > 0 && !is_reach_key(key));
         for (name, _) in reached {
             *report.milestones.entry(name.clone()).or_default() += 1;
         }

@@ -14,6 +14,7 @@ mod fuzz_scenarios;
 mod golden;
 mod histories;
 mod interrupts;
+mod knobs;
 mod mutation;
 mod own_assertions;
 mod printed_commands;

@@ -6,6 +6,7 @@
 
 mod bank;
 mod engines;
+mod knobs;
 mod registers;
 mod server_store;
 mod upgrades;

@@ -39,6 +39,12 @@ pub struct Platform {
     pub has_digest: bool,
     /// Whether a replica reports its own value of a key as a part of its local state.
     pub has_local_reads: bool,
+    /// Whether the engine's knobs are those of Synod's own crates, and not those of the user's.
+    pub has_built_in_knobs: bool,
+    /// The knobs that, once drawn, let a session expire earlier than `keeps_sessions` promises.
+    pub session_knobs: &'static [&'static str],
+    /// Whether each request passes through the engine's own client library.
+    pub has_client_library: bool,
     /// The names of the maintenance commands.
     pub maintenance: &'static [&'static str],
     /// How the operator learns the results of its commands.

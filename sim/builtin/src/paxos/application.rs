@@ -26,7 +26,7 @@ pub(crate) const APPLICATION: SubjectOption = SubjectOption {
 };
 
 /// Longer than any fault of the suite, so a replica that halts as stuck fails the run.
-const STUCK_TIMEOUT: Span = Span::from_millis(3_600_000);
+pub(super) const STUCK_TIMEOUT: Span = Span::from_millis(3_600_000);
 
 /// The node's state according to its notifications.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -82,10 +82,12 @@ impl NotifiedState {
 pub(super) struct Application {
     rng: ChaCha8Rng,
     policy: Policy,
-    /// Whether the application raises the versions, because the run has no operator.
+    /// Whether the application raises the versions by itself.
     upgrades: bool,
     /// The end of the last long step that the application has reported.
     resumed_at: Mono,
+    /// The lines that the application has yet to log.
+    pub notes: Vec<String>,
 }
 
 impl Application {
@@ -97,6 +99,7 @@ impl Application {
             policy: options.policy.clone(),
             upgrades,
             resumed_at: Mono(0),
+            notes: Vec::new(),
         }
     }
 
@@ -112,7 +115,14 @@ impl Application {
             self.rng = ChaCha8Rng::from_seed(entropy);
         }
         let Input::Request { from, bytes } = input else {
-            return node.step(now, input, out);
+            let was_recovering = node.member_id().is_none();
+            node.step(now, input, out);
+            // A host logs these after a boot. They also explain a run's later repair or halt.
+            if was_recovering && node.member_id().is_some() {
+                self.notes
+                    .extend(node.redundancy_losses().iter().map(ToString::to_string));
+            }
+            return;
         };
         let [call, length, payload, _] = self.rng.next_u32().to_le_bytes();
         // The node may refuse a transfer or a raise.

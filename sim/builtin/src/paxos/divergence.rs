@@ -42,9 +42,13 @@ pub(super) fn explain_halt<M: StreamingStateMachine, P: Probe>(
     node: &Node<M, P>,
     outputs: &mut [Output],
 ) {
-    if let Some(Output::Halt { reason, damaged }) = outputs.last_mut()
-        && let Some(cause) = node.halt_cause()
-    {
+    let Some(Output::Halt { reason, damaged }) = outputs.last_mut() else {
+        return;
+    };
+    if let Some(unsupported) = node.unsupported() {
+        *reason = format!("{reason}: {unsupported}");
+    }
+    if let Some(cause) = node.halt_cause() {
         *reason = cause.to_string();
         *damaged = matches!(cause, HaltCause::HaltedEarlier(_) | HaltCause::OldCopy(_))
             || has_diverged(node);

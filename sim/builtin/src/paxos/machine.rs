@@ -25,6 +25,8 @@ const VERSION_KEY: &[u8] = &[SNAPSHOT_KEY[0], b'v'];
 /// The same for the machine version.
 const MACHINE_VERSION_KEY: &[u8] = &[SNAPSHOT_KEY[0], b'm'];
 
+pub(super) const IO_ERROR: &str = "a simulated I/O error";
+
 /// A key-value store whose commits a [`StateFile`](super::state_file::StateFile) writes.
 #[derive(Clone, Default)]
 pub(super) struct SimMachine {
@@ -41,6 +43,8 @@ pub(super) struct SimMachine {
     pub commit: Option<(KeyValue, Bytes)>,
     /// Whether an earlier commit is being written.
     pub is_writing: bool,
+    /// Whether the machine reports [`IO_ERROR`].
+    pub has_failed: bool,
 }
 
 impl SimMachine {
@@ -56,6 +60,7 @@ impl SimMachine {
     fn empty(&self) -> Self {
         Self {
             prepares: self.prepares,
+            has_failed: self.has_failed,
             ..Self::new(self.machine.release(), self.padding)
         }
     }
@@ -194,6 +199,11 @@ impl StreamingStateMachine for SimMachine {
 
     fn prepare_batch(&mut self, operations: &[Bytes], may_grow: bool) -> Vec<Option<Bytes>> {
         prepared::batch(self.store.clone(), operations, may_grow)
+    }
+
+    #[inline]
+    fn io_error(&self) -> Option<String> {
+        self.has_failed.then(|| IO_ERROR.to_owned())
     }
 
     fn frees_space(&self, operation: &[u8]) -> bool {

@@ -28,8 +28,12 @@ fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> Det
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: bug.map(str::to_owned),
-        // The expected events are those of particular runs at the first version.
-        set: Vec::from_iter(is_built_in.then(|| "cluster.raise-version=false".to_owned())),
+        // The expected events are those of particular runs at the first version, without knobs.
+        set: ["cluster.raise-version=false", "knobs.chance=0%"]
+            .into_iter()
+            .filter(|_| is_built_in)
+            .map(str::to_owned)
+            .collect(),
         ..Settings::default()
     };
     let selection = scenario_source::select(&settings).expect("the scenario loads");

@@ -4,6 +4,7 @@ use serde_json::{Map, Value};
 use synod_adapter::process::ProbeLevel;
 use synod_check::checkers::filter::CONTRACT;
 use synod_check::trace::event_log::Line;
+use synod_reports::internal::reach::is_reach_key;
 use synod_reports::record::Verdict;
 
 use super::{Checks, Recording, RunOutcome, RunSpec, checks};
@@ -110,9 +111,10 @@ fn first_difference(first: &RunOutcome, second: &RunOutcome, same_probe: bool) -
             record
                 .milestones
                 .remove(synod_reports::warnings::LOW_NEXT_INDEX);
-            record
-                .milestones
-                .retain(|name, _| !Milestone::named(name).is_some_and(Milestone::is_seen_in_facts));
+            record.milestones.retain(|name, _| {
+                !is_reach_key(name)
+                    && !Milestone::named(name).is_some_and(Milestone::is_seen_in_facts)
+            });
         }
         let Ok(Value::Object(mut fields)) = serde_json::to_value(record) else {
             unreachable!("a record serializes to a JSON object");

@@ -7,9 +7,11 @@
 use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
+use synod_reports::internal::reach::KNOB;
 use synod_reports::markers::{ALWAYS, SOMETIMES};
 use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX};
 use synod_scenario::fault::NonCoreFault;
+use synod_scenario::internal::planned_knobs;
 
 use super::state::Run;
 use crate::world::counters::Milestone;
@@ -43,6 +45,8 @@ impl<J: TestOracle> Run<J> {
             .map(|it| (it.name().to_owned(), count(*it)))
             .chain(assertions.map(|(kind, (name, held))| (format!("{kind}{name}"), *held)))
             .chain(self.world.observations().markers.clone())
+            .chain(planned_knobs(&self.plan).map(|name| (format!("{KNOB}{name}"), 0)))
+            .chain(self.world.situation_markers())
             .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()
     }

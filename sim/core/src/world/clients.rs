@@ -24,6 +24,7 @@ use synod_adapter::workload::OperationKind;
 use synod_linearizability::history::operation::{Action, Text};
 use synod_reports::record::Operations;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
+use synod_scenario::internal::planned_knobs;
 use synod_scenario::plan::Workload;
 
 use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
@@ -68,6 +69,10 @@ pub(super) struct Clients {
     pub(super) is_quiesced: bool,
     /// The keys that a `preload` has yet to write.
     keys_to_preload: Range<usize>,
+    /// The least size of their values.
+    preload_bytes: u32,
+    /// The number of writes that preloads have started.
+    pub preloaded: u64,
     retry_order: RetryOrder,
     /// One bit for each machine that is missing from the clients' address list. A client still uses
     /// such a machine if it was redirected there or has been served there.
@@ -96,12 +101,14 @@ pub(super) struct Clients {
 
 impl Clients {
     pub fn new(config: &RunConfig, keys: Keys, count: u16) -> Self {
+        let has_small_sessions =
+            planned_knobs(&config.plan).any(|name| config.platform.session_knobs.contains(&name));
         let session_limit = config.plan.cluster.knobs.sessions;
         let client = |number| ClientState::new(Client(number), keys.names.len());
         Self {
             dialect: config.subject.dialect(),
             repeats_writes: config.subject.deduplicates(),
-            kept: config.subject.keeps_sessions().then_some(session_limit),
+            kept: (config.subject.keeps_sessions() && !has_small_sessions).then_some(session_limit),
             asked_for: 0,
             workload: config.plan.workload.clone(),
             each: (0..count).map(client).collect(),
@@ -116,6 +123,8 @@ impl Clients {
             working: false,
             is_quiesced: false,
             keys_to_preload: 0..0,
+            preload_bytes: 0,
+            preloaded: 0,
             retry_order: RetryOrder::Random,
             unlisted: 0,
             route: None,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use regex_lite::Regex;
+use synod_adapter::assert::internal::KnobValues;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
 use synod_adapter::internal::Platform;
@@ -14,6 +15,7 @@ use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::internal::ObservedTrigger;
+use synod_scenario::internal::{is_knob_option, knob_values};
 use synod_scenario::kinds::Trait;
 use synod_scenario::plan::{Plan, Verb};
 
@@ -36,6 +38,7 @@ pub(super) struct RunConfig {
     /// The compiled pattern of each `when.logs` of the plan.
     pub log_patterns: Arc<BTreeMap<String, Regex>>,
     pub setup: Arc<Setup>,
+    pub knobs: KnobValues,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
     /// Whether the run asks for new voters, and the engine does not tell which of them it has.
@@ -47,7 +50,10 @@ pub(super) struct RunConfig {
 }
 
 impl RunConfig {
-    pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
+    pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, mut setup: Setup) -> Self {
+        setup.knobs.own.retain(|name, _| !is_knob_option(name));
+        let knobs = knob_values(&plan, subject);
+        knobs.activate();
         let restores_copies = plan.faults().any(|it| it.definition().has(Trait::OptIn));
         let reader = subject.reader().filter(|_| restores_copies);
         let patterns = observed_triggers(&plan).filter_map(|trigger| match trigger {
@@ -55,6 +61,7 @@ impl RunConfig {
             _ => None,
         });
         Self {
+            knobs,
             log_patterns: Arc::new(patterns.collect()),
             boot_announcement: reader.and_then(|it| it.boot_announcement()),
             audit_plan: Arc::new(quorum_audit::plan(&plan)),
@@ -96,6 +103,7 @@ impl RunConfig {
             newest_version: self.newest_version,
             platform: self.platform,
             log_patterns: self.log_patterns.clone(),
+            knobs: self.knobs.clone(),
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             boot_announcement: None,

@@ -118,7 +118,8 @@ impl FaultInjector<'_, '_> {
                 | Operation::Burst(_)
                 | Operation::Traffic(..)
                 | Operation::Lock(_)
-                | Operation::Quiesce
+                | Operation::Quiesce { .. }
+                | Operation::PreloadCold(..)
                 | Operation::Maintenance(_)
                 | Operation::Preload
                 | Operation::Route(..) => return true,
@@ -151,8 +152,21 @@ impl FaultInjector<'_, '_> {
                     }
                 }
                 Operation::Lock(ttl) => locks::start(cluster, number, ttl),
-                Operation::Preload => clients.preload(ctx, &mut cluster.network, number),
-                Operation::Quiesce => clients.quiesce(ctx, number),
+                Operation::Preload => clients.preload(
+                    ctx,
+                    &mut cluster.network,
+                    number,
+                    clients.keys.of_workload(),
+                    0,
+                ),
+                Operation::PreloadCold(keys, bytes) => clients.preload(
+                    ctx,
+                    &mut cluster.network,
+                    number,
+                    clients.keys.cold(keys),
+                    bytes,
+                ),
+                Operation::Quiesce { keeps_reads } => clients.quiesce(ctx, number, keeps_reads),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),
             }

@@ -91,7 +91,11 @@ impl<'o> Lifecycle<'_, 'o> {
         let setup = self.config.setup_for_boot(machine.boot);
         let deployment = machine.deployment(self.config);
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
+        self.config.knobs.enter(node.0, machine.boot);
         machine.process = Some(self.config.subject.make_deployed(setup, node, &deployment));
+        self.config
+            .knobs
+            .leave(|knob| self.trackers.situations.on_knob_reached(knob));
         drop(watchdog);
 
         if let Some((crash_fault, crashes)) = machine.in_recovery() {

@@ -24,6 +24,7 @@ use super::nemesis::RunPhase;
 use super::operator::{Operator, transfer};
 use super::scheduled_event::ScheduledEvent;
 use super::script_cursor::ScriptCursor;
+use super::trackers::situations;
 
 /// The whole state of a run, with an observer of type `O`.
 pub(super) struct Simulation<O: ?Sized> {
@@ -200,6 +201,10 @@ impl<'o> DynSimulation<'o> {
         let Some((time, event)) = cluster.ctx.queue.pop() else {
             return false;
         };
+        cluster.config.knobs.activate();
+        if cluster.trackers.situations.is_due(time) && cluster.nemesis.phase == RunPhase::Faults {
+            situations::sample(cluster, time);
+        }
         cluster.ctx.now = time;
         cluster.ctx.counters.events += 1;
         match event {

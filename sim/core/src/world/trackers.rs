@@ -10,6 +10,7 @@ pub(super) mod leaders;
 pub(super) mod observations;
 mod rarity;
 mod requests;
+pub(super) mod situations;
 mod sometimes;
 pub(super) mod stalls;
 mod voters;
@@ -45,6 +46,7 @@ pub(super) struct Trackers {
     pub triggered: Option<Node>,
     pub requests: RequestTracker,
     pub sometimes: SometimesTracker,
+    pub situations: situations::SituationTracker,
     pub stalls: StallTracker,
     pub answers: AnswerTracker,
     /// Present if a trigger waits for a rare event.
@@ -72,6 +74,7 @@ impl Trackers {
             triggered: None,
             requests: RequestTracker::default(),
             sometimes: SometimesTracker::default(),
+            situations: Default::default(),
             stalls: StallTracker::new(config),
             answers: AnswerTracker::default(),
             rarity: observed_triggers(&config.plan)

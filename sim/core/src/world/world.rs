@@ -402,6 +402,10 @@ impl<O: Observer> World<O> {
         self.sim.cluster.clients.permanent_refusals()
     }
 
+    pub(crate) fn situation_markers(&self) -> Vec<(String, u64)> {
+        self.sim.cluster.trackers.situations.markers()
+    }
+
     /// Returns how often each `always` assertion of the engine has held.
     pub(crate) const fn always(&self) -> &BTreeMap<&'static str, u64> {
         &self.sim.cluster.trackers.sometimes.always_counts

@@ -291,7 +291,7 @@ pub static CONDITION: Table = Table::new(
 
         /// The faults to draw from, written as in the nemesis.
         ///
-        /// A fault here may not destroy data, or change the members or the versions of the cluster.
+        /// A fault here may not destroy data, replace a member or change versions.
         "fault": ValueKind::Tables(&NEMESIS_FAULT);
     },
 );
@@ -304,7 +304,7 @@ pub(crate) static LAYER: Table = Table::new(
 
         /// The faults, in the order of their starts.
         ///
-        /// A fault here may not destroy data, or change the members or the versions of the cluster.
+        /// A fault here may not destroy data, replace a member or change versions.
         "step": ValueKind::Tables(&LAYER_STEP);
     },
 );

@@ -159,10 +159,13 @@ fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
 #[test]
 fn serde_structs_have_exactly_the_declared_keys() {
     for (path, table) in all_tables() {
-        // Layers, and kinds without a released form, have no struct.
+        // Layers, knobs, and kinds without a released form, have no struct.
         let parent = path.0.last().map_or("", |(_, key)| key.name);
         if qualifiers::added_kinds().any(|kind| kind.key.name == parent)
-            || path.0.first().is_some_and(|(_, key)| key.name == "layer")
+            || path
+                .0
+                .first()
+                .is_some_and(|(_, key)| ["layer", "knobs"].contains(&key.name))
         {
             continue;
         }
@@ -176,7 +179,9 @@ fn serde_structs_have_exactly_the_declared_keys() {
         // The loader drops a reproducer's command.
         keys.retain(|key| !crate::load::RECORDED_KEYS.contains(key));
         // These travel in other keys.
-        keys.retain(|key| !["adaptive", "sometimes", "logs", "rare", "layer"].contains(key));
+        keys.retain(|key| {
+            !["adaptive", "sometimes", "logs", "rare", "layer", "knobs"].contains(key)
+        });
         keys.retain(|key| (parent, *key) != ("when", "nth"));
         keys.retain(|key| !qualifiers::lifted_keys(parent).contains(key));
         for kind in qualifiers::added_kinds() {

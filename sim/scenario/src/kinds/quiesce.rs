@@ -18,8 +18,19 @@ kinds! {
     "quiesce": ValueKind::Table(&TABLE), action(&["stop-workload"]) => {
         class: None,
         traits: &[Instantaneous],
-        start: |_, host| host.apply(Operation::Quiesce),
+        start: |fault, host| host.apply(Operation::Quiesce { keeps_reads: fault.get("reads") }),
     }
 }
 
-static TABLE: Table = Table::new("a key of `quiesce`", CLUSTER_TRIGGER);
+static TABLE: Table = Table::new(
+    "a key of `quiesce`",
+    concat_keys![
+        keys! {
+            /// Whether the workload goes on until the heal, with a read in the place of each write.
+            ///
+            /// Default: reads end too
+            "reads": ValueKind::Flag;
+        },
+        CLUSTER_TRIGGER
+    ],
+);

@@ -103,11 +103,14 @@ fn draw_with_nemesis_entries(
         end.time += delay;
     }
     nemesis.sort_by_key(|timed| timed.at);
-    let (knobs, network, disk) = (
+    let (mut knobs, network, disk) = (
         engine_settings(scenario, dice),
         network(scenario, dice),
         disk(scenario, dice),
     );
+    knobs
+        .own
+        .extend(crate::knobs::draw(scenario, seed, replicas));
     heal.first_answer_within = draw_span(
         &scenario.heal.first_answer_within,
         PlanKey::FirstAnswerWithin,
@@ -298,7 +301,12 @@ pub(crate) fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> Engine
             dice,
         ),
         own: (0..)
-            .zip(&scenario.own)
+            .zip(
+                scenario
+                    .own
+                    .iter()
+                    .filter(|(name, _)| !crate::knobs::is_knob_option(name)),
+            )
             .filter(|(_, (name, _))| *name != adaptive::MARK)
             .map(|(nth, (name, choice))| {
                 (name.clone(), dice.stream(PlanKey::Own, nth).choice(choice))

@@ -284,10 +284,17 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         writeln!(out, "scrub = {}", span(knobs.scrub))?;
     }
 
-    if !knobs.own.is_empty() {
+    crate::knobs::write(out, plan)?;
+    let options = Vec::from_iter(
+        knobs
+            .own
+            .iter()
+            .filter(|(name, _)| !crate::knobs::is_knob_option(name)),
+    );
+    if !options.is_empty() {
         writeln!(out, "\n[subject]")?;
     }
-    for (name, value) in &knobs.own {
+    for (name, value) in options {
         writeln!(out, "{name} = {}", quoted(value))?;
     }
 

@@ -5,6 +5,7 @@ use std::iter::repeat_n;
 use synod_adapter::Action;
 use synod_adapter::process::Subject;
 use synod_scenario::adaptive::{MARK, add_thresholds, retain_random_faults};
+use synod_scenario::internal::{is_knob_option, offer_knobs};
 use synod_scenario::log_medium::LogMedium;
 use synod_scenario::model::{Scenario, Verb};
 use synod_scenario::plan::draw::draw;
@@ -16,10 +17,11 @@ use crate::source::fault_can_affect;
 
 /// Removes what `subject` does not support from an adaptive scenario, and adds a pick for each option of
 /// `subject` that the scenario does not set. Any other scenario loses only the keys of `[cluster]`
-/// that `subject` ignores.
+/// that `subject` ignores. Every scenario learns which knobs it may draw.
 pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
     let is_needless = |verb: &Verb| matches!(verb, Verb::Fault(it) if it.is_needless_for(subject));
     scenario.steps.retain(|step| !is_needless(&step.verb));
+    offer_knobs(scenario, subject);
     if !scenario.is_adaptive() {
         return;
     }
@@ -103,7 +105,10 @@ fn fit_options(scenario: &mut Scenario, subject: &dyn Subject) {
     // A scenario for one engine should not have a setting that this engine lacks.
     let is_generic = scenario.subject.is_none();
     scenario.own.retain(|name, _| {
-        !is_generic || name == MARK || options.iter().any(|option| option.name == name)
+        !is_generic
+            || name == MARK
+            || is_knob_option(name)
+            || options.iter().any(|option| option.name == name)
     });
     for option in options {
         let Some((default, others)) = option.values.split_first() else {

@@ -67,7 +67,8 @@ impl Amount {
         let mut all = Vec::new();
         for (line, ((section, _), text)) in brief.settings.iter().enumerate() {
             // An engine's own options are choices from a list, even if they look like numbers.
-            if section != "subject" {
+            // A knob shrinks only to its default.
+            if section != "subject" && section != "knobs" {
                 all.extend(Self::of_line(text, false, line));
             }
         }

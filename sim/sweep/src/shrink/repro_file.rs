@@ -230,7 +230,12 @@ impl ReproWriter {
         let same = |brief: &ReproFile| self.read(&brief.text()).as_ref() == Some(plan);
         let mut brief = self.needed(plan, &whole);
         // A default can depend on other settings, so try to drop each remaining setting too.
-        for (place, _) in brief.settings.clone() {
+        for (place, _) in brief
+            .settings
+            .clone()
+            .into_iter()
+            .filter(|(place, _)| place.0 != "knobs")
+        {
             let without = brief.without(|other| *other == place);
             if same(&without) {
                 brief = without;

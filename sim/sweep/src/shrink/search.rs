@@ -357,6 +357,19 @@ impl ShrinkSearch<'_> {
                     .map(|section| brief.without(|place| place.0 == *section && !stays(place))),
             );
             let places = brief.settings.iter().map(|(place, _)| place);
+            // A run can have a hundred knobs.
+            let knobs = Vec::from_iter(places.clone().filter(|place| place.0 == "knobs"));
+            for size in [2, 4, 8, 16]
+                .map(|parts| knobs.len() / parts)
+                .into_iter()
+                .filter(|size| *size > 1)
+            {
+                candidates.extend(
+                    knobs
+                        .chunks(size)
+                        .map(|part| brief.without(|place| part.contains(&place))),
+                );
+            }
             candidates.extend(
                 places
                     .filter(|place| !stays(place))

@@ -1,5 +1,7 @@
 //! Bursts: extra operations of the workload, each of which starts as soon as another has ended.
 
+use std::ops::Range;
+
 use synod_adapter::Node;
 use synod_adapter::ids::FaultNumber;
 use synod_scenario::fault::Burst;
@@ -76,15 +78,23 @@ impl Clients {
         }
     }
 
-    /// Starts a burst that writes each key once.
-    pub fn preload(&mut self, ctx: &mut Context<'_>, network: &mut Network, fault: FaultNumber) {
+    /// Starts a burst that writes each of `keys` once.
+    pub fn preload(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        fault: FaultNumber,
+        keys: Range<usize>,
+        value_bytes: u32,
+    ) {
         if !self.working {
             return;
         }
         *ctx.counters.named.entry("preload").or_default() += 1;
-        self.keys_to_preload = 0..self.workload.keys.into();
+        let operations = u32::try_from(keys.len()).expect("key counts are bounded");
+        (self.keys_to_preload, self.preload_bytes) = (keys, value_bytes);
         let burst = Burst {
-            operations: self.workload.keys.into(),
+            operations,
             concurrency: PRELOAD_CONCURRENCY,
             hot: false,
         };

@@ -49,8 +49,13 @@ impl Clients {
         self.working = false;
     }
 
-    pub(in crate::world) fn quiesce(&mut self, ctx: &mut Context<'_>, fault: FaultNumber) {
-        (self.working, self.is_quiesced) = (false, true);
+    pub(in crate::world) fn quiesce(
+        &mut self,
+        ctx: &mut Context<'_>,
+        fault: FaultNumber,
+        keeps_reads: bool,
+    ) {
+        (self.working, self.is_quiesced) = (self.working && keeps_reads, true);
         ctx.fault_counts.credit(fault);
         *ctx.counters.named.entry("quiesce").or_default() += 1;
     }
@@ -98,6 +103,7 @@ impl Clients {
         choices.about(DecisionTarget::Request(client, number));
         let mut drawn = self.keys.draw(&self.workload, client, choices)?;
         match burst.traffic {
+            _ if self.is_quiesced => drawn.kind = Kind::Get,
             Some(Traffic::Reads) => drawn.kind = Kind::Get,
             Some(Traffic::Writes(_)) => drawn = self.keys.first_write(drawn.key),
             None => {}
@@ -105,9 +111,13 @@ impl Clients {
         if burst.hot {
             drawn.key = self.keys.hot_key(drawn.key);
         }
-        let (original, preloaded) = (drawn, self.keys_to_preload.next());
+        let (original, preloaded) = (
+            drawn,
+            self.keys_to_preload.next().filter(|_| !self.is_quiesced),
+        );
         if let Some(key) = preloaded {
             drawn = self.keys.first_write(key);
+            self.preloaded += 1;
         }
         let on_refusal =
             if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) && preloaded.is_none() {
@@ -139,6 +149,8 @@ impl Clients {
                     choices.about(DecisionTarget::Client(PRELOADER));
                     self.variations
                         .apply(&mut call.action, last_seen, PRELOADER, choices);
+                    self.variations
+                        .pad(&mut call.action, self.preload_bytes as usize);
                 }
                 call
             }

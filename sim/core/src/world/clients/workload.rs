@@ -5,6 +5,7 @@
 //! `p3.17` is value number 17, written by process 3. Appended values end in `;`, so that none is a
 //! substring of another.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use synod_linearizability::history::operation::{Action, Call, FILLER, Text};
@@ -16,7 +17,7 @@ use synod_scenario::plan::{Plan, Verb, Workload};
 pub struct Keys {
     /// Values of puts and compare-and-sets are padded to this many bytes.
     value_size: usize,
-    /// All keys, in this order: the plain keys, the append-only keys, the keys that only the script
+    /// All keys, in this order: the plain keys, the append-only keys, the cold keys, the keys that only the script
     /// uses, and the key that liveness checks write.
     pub names: Arc<[Text]>,
     /// The number of plain keys, which take every operation except appends.
@@ -63,6 +64,14 @@ impl Keys {
         let value_size = plan.workload.value_size as usize;
         let mut names: Vec<Text> = (0..plain).map(|key| text(&format!("k{key}"))).collect();
         names.extend((0..appended).map(|key| text(&format!("a{key}"))));
+        let preloads = plan
+            .faults()
+            .map(|fault| fault.without_trigger())
+            .filter(|fault| fault.kind() == "preload");
+        let cold = preloads
+            .filter_map(|fault| fault.spec().get::<Option<u32>>("cold-keys"))
+            .max();
+        names.extend((0..cold.unwrap_or(0)).map(|key| text(&format!("cold{key}"))));
         for step in &plan.script {
             let key = match &step.verb {
                 Verb::Invoke { call, .. } => &call.key,
@@ -150,9 +159,18 @@ impl Keys {
         })
     }
 
+    pub(crate) const fn of_workload(&self) -> Range<usize> {
+        0..self.plain + self.appended
+    }
+
+    /// Returns the first `count` of the keys that only a `preload` writes.
+    pub(crate) const fn cold(&self, count: u32) -> Range<usize> {
+        self.of_workload().end..self.of_workload().end + count as usize
+    }
+
     /// Returns the operation that creates `key`.
     pub(crate) const fn first_write(&self, key: usize) -> OperationTemplate {
-        let kind = if key < self.plain {
+        let kind = if key < self.plain || key >= self.of_workload().end {
             Kind::Put
         } else {
             Kind::Append

@@ -142,7 +142,11 @@ impl DynCluster<'_> {
                 .iter()
                 .for_each(workload::Payloads::enter);
         }
+        self.config.knobs.enter(node.0, machine.boot);
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
+        self.config
+            .knobs
+            .leave(|knob| self.trackers.situations.on_knob_reached(knob));
         if let Some(system) = process.operating_system() {
             for observation in system.take_observations() {
                 self.trackers.observe(&mut self.ctx, node, observation);

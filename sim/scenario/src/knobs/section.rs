@@ -1,0 +1,136 @@
+//! Reads and validates the `[knobs]` of a scenario file.
+
+use synod_adapter::Node;
+use synod_adapter::assert::internal::{Knob, knobs};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::{CHANCE, DEFAULT, PREFIX, REPLICA_CHANCE};
+use crate::deserializer::deserialize;
+use crate::key_types::{Table, keys};
+use crate::keys::RATE;
+use crate::problem::Problem;
+use crate::subject_form::SubjectSettings;
+use crate::units::Rate;
+use crate::value::{Choice, Ranged, suggest};
+
+pub(crate) const KEY: &str = "knobs";
+
+pub(crate) static TABLE: Table = Table::new(
+    "a key of `[knobs]`",
+    keys! {
+        /// The probability that a seed draws a knob that all replicas share. It applies to each such knob.
+        ///
+        /// Default: `"0%"`
+        "chance": RATE;
+
+        /// The probability that a seed draws a `per_replica` knob. It applies to each such knob at each replica.
+        /// Half of the draws give values that change from boot to boot.
+        ///
+        /// Default: `"0%"`
+        "replica-chance": RATE;
+    },
+);
+
+/// Removes the keys that name knobs from `document`, and returns the options that carry them.
+pub(crate) fn take_values(
+    document: &mut DeTable<'_>,
+    problems: &mut Vec<Problem>,
+) -> SubjectSettings {
+    let mut options = SubjectSettings::new();
+    let Some(DeValue::Table(section)) = document.get_mut(KEY).map(Spanned::get_mut) else {
+        return options;
+    };
+    for (name, value) in std::mem::take(section) {
+        if TABLE.key(name.get_ref()).is_some() {
+            section.insert(name, value);
+            continue;
+        }
+        let readings = knobs()
+            .iter()
+            .filter(|knob| knob.name == name.get_ref())
+            .map(|knob| read(knob, &value));
+        match readings.reduce(Result::or) {
+            Some(Ok(values)) => options.extend(values),
+            Some(Err(problem)) => problems.push(problem),
+            None => {
+                let known = knobs()
+                    .iter()
+                    .map(|knob| knob.name)
+                    .chain([CHANCE, REPLICA_CHANCE]);
+                let help = format!(
+                    "{}`synod sweep --coverage` lists the knobs",
+                    suggest(name.get_ref(), known)
+                );
+                problems.push(Problem::at(
+                    name.span(),
+                    format!("there is no knob `{name}`"),
+                    "unknown knob",
+                    help,
+                ));
+            }
+        }
+    }
+    options
+}
+
+fn read(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<SubjectSettings, Problem> {
+    let option =
+        |suffix: &str, text: String| (format!("{PREFIX}{}{suffix}", knob.name), Choice(vec![text]));
+    let replicas = match value.get_ref() {
+        DeValue::Table(replicas) if knob.is_per_replica => replicas,
+        DeValue::String(word) if word == DEFAULT => {
+            return Ok([option("", DEFAULT.to_owned())].into());
+        }
+        _ => return Ok([option("", read_number(knob, value)?)].into()),
+    };
+    let mut options = SubjectSettings::new();
+    for (replica, value) in replicas {
+        if (0..9).all(|number| Node(number).to_string() != *replica.get_ref()) {
+            return Err(Problem::at(
+                replica.span(),
+                format!("there is no replica `{replica}`"),
+                "unknown replica",
+                "write r1 to r9",
+            ));
+        }
+        let values: Result<Vec<_>, _> = match value.get_ref() {
+            DeValue::Array(list) if !list.is_empty() => {
+                list.iter().map(|it| read_number(knob, it)).collect()
+            }
+            _ => read_number(knob, value).map(|it| vec![it]),
+        };
+        options.extend([option(&format!(".{replica}"), values?.join(", "))]);
+    }
+    Ok(options)
+}
+
+fn read_number(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<String, Problem> {
+    let number = deserialize::<u64>(value)
+        .ok()
+        .filter(|number| knob.range.contains(number));
+    number.map(|number| number.to_string()).ok_or_else(|| {
+        let (name, low, high) = (knob.name, knob.range.start(), knob.range.end());
+        let help = match knob.is_per_replica {
+            true => format!("write {name} = {low}, {name} = \"{DEFAULT}\", {name}.r1 = {low} or {name}.r1 = [{low}, {high}]"),
+            false => format!("all replicas share this knob: write {name} = {low} or {name} = \"{DEFAULT}\""),
+        };
+        Problem::at(value.span(), format!("the knob `{name}` takes an integer from {low} to {high}"), "invalid value", help)
+    })
+}
+
+/// Removes the rest of the section. Returns an option for each chance, which lists the ends of its ranges.
+pub(crate) fn lower_chances(document: &mut DeTable<'_>) -> Result<SubjectSettings, Problem> {
+    let mut options = SubjectSettings::new();
+    if let Some(DeValue::Table(section)) = document.remove(KEY).map(Spanned::into_inner) {
+        for (key, value) in &section {
+            let chance: Ranged<Rate> = deserialize(value)?;
+            let ends = chance
+                .options()
+                .iter()
+                .flat_map(|(low, high)| [low.to_string(), high.to_string()]);
+            options.insert(format!("{PREFIX}{key}"), Choice(ends.collect()));
+        }
+    }
+    Ok(options)
+}
