@@ -6,6 +6,7 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use synod_adapter::assert::internal::with_defaults;
 use synod_adapter::workload::DynWorkload;
 
 use super::applied_log::{AppliedLog, Finding};
@@ -21,7 +22,7 @@ type SharedResult = Arc<OnceLock<CheckResult>>;
 
 static TESTED: Mutex<Vec<(&dyn DynWorkload, SharedResult)>> = Mutex::new(Vec::new());
 
-/// Returns the result of the test, which the first call runs.
+/// Returns the result of the test, which the first call runs. All runs share it, so no run's knobs apply.
 pub(super) fn result(workload: &'static dyn DynWorkload) -> CheckResult {
     let mut tested = TESTED.lock().unwrap_or_else(PoisonError::into_inner);
     let known = tested.iter().position(|it| std::ptr::eq(it.0, workload));
@@ -31,7 +32,9 @@ pub(super) fn result(workload: &'static dyn DynWorkload) -> CheckResult {
     });
     let result = tested[index].1.clone();
     drop(tested);
-    result.get_or_init(|| test(workload)).clone()
+    result
+        .get_or_init(|| with_defaults(|| test(workload)))
+        .clone()
 }
 
 fn test(workload: &'static dyn DynWorkload) -> CheckResult {
