@@ -23,7 +23,8 @@ const MAX_EXTENTS: Limit<usize> = limit!("extents", 16, 1..=2);
 /// The most requests that wait for one read. A peer repeats a request that was dropped.
 const MAX_WAITING: Limit<usize> = limit!("extent-waiters", 256, 1..=1);
 /// The maximum size of a chunk in bytes, for any configuration.
-const MAX_CHUNK_BYTES: Limit<u64> = limit!("snapshot-chunk-bytes", 1 << 26, 512..=2048);
+const MAX_CHUNK_BYTES: Limit<u64> =
+    limit!("snapshot-chunk-bytes", 1 << 26, 512..=2048, per_replica);
 
 /// Answers requests for chunks, from memory or by reading the file.
 #[derive(Clone, Debug)]

@@ -67,6 +67,14 @@ thread_local! {
     static REACHED: RefCell<Vec<usize>> = const { RefCell::new(Vec::new()) };
 }
 
+/// Calls `work` with every knob at its default, for a result that outlives the current run.
+pub fn with_defaults<T>(work: impl FnOnce() -> T) -> T {
+    let values = VALUES.take();
+    let result = work();
+    VALUES.set(values);
+    result
+}
+
 impl KnobValues {
     pub fn new(setting: impl FnMut(&'static Knob) -> KnobSetting) -> Self {
         Self(Rc::new(knobs().iter().copied().map(setting).collect()))

@@ -151,6 +151,7 @@ impl Subject for Forwarding {
             stops: false,
             connecting: BTreeSet::new(),
             connects_hang: knob!("connects-hang", 0, 1..=1, per_replica) == 1,
+            lost_replies: knob!("lost-replies-mask", 0, 1..=0xffff_ffff, per_replica) & 0x5555_5555,
             boot: 0,
             is_ready: false,
             connections: BTreeMap::new(),
@@ -260,6 +261,9 @@ struct FrontEnd {
     connects_hang: bool,
     /// The peers to which such an attempt hangs.
     connecting: BTreeSet<Node>,
+    /// One bit for each of the next results of writes, lowest first. If it is set, the host drops the reply, as
+    /// it does when a queue is full. No two neighbours are set.
+    lost_replies: u32,
     /// The highest position of an answer so far.
     position: Slot,
     /// A random number that identifies this boot.
@@ -508,12 +512,16 @@ impl FrontEnd {
             } else {
                 Freshness::Any
             };
-            let read = Call::ReplicaRead {
-                operation: operation.clone(),
-                freshness,
-                min_applied,
-            };
-            self.collect(now, read, Caller::Application(min_applied));
+            // Its callers know different positions. One may come from a client that is ahead of this one.
+            let ahead = Slot(self.position.0 + u64::from(action < 32));
+            for min_applied in [min_applied, ahead] {
+                let read = Call::ReplicaRead {
+                    operation: operation.clone(),
+                    freshness,
+                    min_applied,
+                };
+                self.collect(now, read, Caller::Application(min_applied));
+            }
         }
         let call = match call.action {
             Action::Get if sequence.is_multiple_of(2) => Call::Read(operation),
@@ -540,6 +548,13 @@ impl FrontEnd {
             self.client
                 .on_no_space(Mono(now.mono), NodeId(from.0), busy.to);
         } else if let Ok((_, reply)) = decode_reply(bytes) {
+            if matches!(reply.outcome, Outcome::Done { .. }) {
+                let is_lost = self.lost_replies & 1 == 1;
+                self.lost_replies >>= 1;
+                if is_lost {
+                    return;
+                }
+            }
             self.health.on_reply(Mono(now.mono), &reply);
             self.client.on_reply(Mono(now.mono), NodeId(from.0), reply);
         }
