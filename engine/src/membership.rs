@@ -197,9 +197,10 @@ impl Membership {
     pub(crate) fn changed(&self, change: &MembershipChange, slot: Slot) -> Self {
         let removed = self.members().filter(|member| !change.contains(*member));
         let mut retired: Vec<_> = self.retired.iter().copied().chain(removed).collect();
-        retired.drain(
-            ..retired.len() - limit!("retired-members", MAX_RETIRED, 1..=4).cap(retired.len()),
-        );
+        // The members that this change removes must hand over to the new ones, so even a small limit keeps them.
+        let newest = (retired.len() - self.retired.len()).min(MAX_RETIRED);
+        let kept = limit!("retired-members", MAX_RETIRED, 1..=4).cap(retired.len());
+        retired.drain(..retired.len() - kept.max(newest));
         Self {
             epoch: self.epoch + 1,
             version: self.version,

@@ -25,7 +25,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(super) fn fill_window(&mut self, now: Mono, fx: &mut Effects) {
         let mut bytes = 0;
         while bytes < self.core.config.step_bytes().get() {
-            let last = Slot(self.core.chosen_below().0 + SLOT_DISTANCE.get());
+            // A follower's commit index is one round of accepts behind.
+            let last = Slot(self.core.chosen_below().0 + SLOT_DISTANCE.get() / 2);
             let (proposer, probe) = (&mut self.core.proposer, &mut self.core.probe);
             proposer.propose_up_to(last);
             let (slot, value) = match proposer.next_recovered() {

@@ -19,7 +19,7 @@ pub const MAX_ROUND_JUMP: u64 = 1 << 32;
 /// measured from the sender's commit index or from the receiver's highest chosen slot, whichever is
 /// nearer, because a sender that lags far behind may still know a recent slot.
 ///
-/// Senders keep to the same bound. A leader holds back, and an acceptor ignores, an accept that is further ahead of its own
+/// Senders keep to the same bound. A leader uses half of it. An acceptor ignores an accept that is further ahead of its own
 /// commit index, and a page of a promise ends before such an accept.
 pub const MAX_SLOT_DISTANCE: u64 = 1 << 20;
 pub(crate) const SLOT_DISTANCE: Limit<u64> = limit!("slot-distance", MAX_SLOT_DISTANCE, 4..=64);
