@@ -7,13 +7,14 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::rc::Rc;
+use std::thread::LocalKey;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use synod_adapter::workload::{
     DynWorkload, ModelChecker, Operation, OperationKind, OperationSource,
 };
-use synod_linearizability::{Effect, Model};
+use synod_linearizability::{Effect, Model, NondeterministicModel, PowerSet};
 
 use crate::child_error::ProtocolError;
 use crate::pool::Pool;
@@ -28,9 +29,13 @@ type Json = Rc<[u8]>;
 /// The next state and the result.
 type Transition = (Json, Json);
 
+/// A state, an operation and its result, if that is known.
+type Observed = (Json, Json, Option<Json>);
+
 thread_local! {
     /// The model's answers by state and operation. The audits of a run ask the same questions.
     static TRANSITIONS: RefCell<BTreeMap<(Json, Json), Transition>> = RefCell::default();
+    static JUDGEMENTS: RefCell<BTreeMap<Observed, Vec<Json>>> = RefCell::default();
 }
 
 /// The `workload` of a handshake.
@@ -42,6 +47,9 @@ pub(crate) struct WorkloadDeclaration {
     initial_state: Value,
     /// Reads that together observe the whole state.
     pub audit_reads: Vec<Value>,
+    /// Whether the model answers `judge` in place of `model`, so that several results and states can be legal.
+    #[serde(default)]
+    judges: bool,
 }
 
 /// A question to a process that need not be a replica. It is answered by one line, without `done`.
@@ -64,15 +72,25 @@ pub(crate) enum Question {
     },
     /// Asks for the effect of `operation` in `state`.
     Model { state: Value, operation: Value },
+    /// Asks for the states that can follow if `operation` returns `result` in `state`.
+    Judge {
+        state: Value,
+        operation: Value,
+        /// Absent if the outcome is unknown. Any legal result then counts.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        result: Option<Value>,
+    },
 }
 
 /// The answer to a question.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
+#[expect(clippy::enum_variant_names, reason = "the protocol has these names")]
 pub(crate) enum Answer {
     DrawOk { operation: Value },
     ModelOk { state: Value, result: Value },
+    JudgeOk { states: Vec<Value> },
 }
 
 /// Returns `value` as text with sorted keys.
@@ -112,27 +130,68 @@ impl ChildWorkload {
     }
 
     fn transition(self, state: &Json, operation: &Json) -> Transition {
-        let key = (state.clone(), operation.clone());
-        if let Some(known) = TRANSITIONS.with_borrow(|all| all.get(&key).cloned()) {
-            return known;
+        remembered(&TRANSITIONS, (state.clone(), operation.clone()), || {
+            let (state, operation) = (decode(state), decode(operation));
+            self.ask(
+                Question::Model { state, operation },
+                |answer| match answer {
+                    Answer::ModelOk { state, result } => {
+                        Some((encode(state).into(), encode(result).into()))
+                    }
+                    _ => None,
+                },
+            )
+        })
+    }
+}
+
+fn remembered<K: Ord, V: Clone>(
+    answers: &'static LocalKey<RefCell<BTreeMap<K, V>>>,
+    key: K,
+    ask: impl FnOnce() -> V,
+) -> V {
+    answers.with_borrow_mut(|all| {
+        if all.len() >= REMEMBERED_MAX {
+            all.clear();
         }
-        let (state, operation) = (decode(state), decode(operation));
-        let transition = self.ask(
-            Question::Model { state, operation },
-            |answer| match answer {
-                Answer::ModelOk { state, result } => {
-                    Some((encode(state).into(), encode(result).into()))
-                }
-                Answer::DrawOk { .. } => None,
+        all.entry(key).or_insert_with(ask).clone()
+    })
+}
+
+/// The model of a workload that declares `judges`.
+struct JudgingModel(ChildWorkload);
+
+impl NondeterministicModel for JudgingModel {
+    type State = Json;
+    type Input = (OperationKind, Json);
+    type Output = Json;
+
+    fn initial_state(&self) -> Json {
+        self.0.initial_state()
+    }
+
+    fn step(&self, state: &Json, (_, operation): &Self::Input, output: Option<&Json>) -> Vec<Json> {
+        remembered(
+            &JUDGEMENTS,
+            (state.clone(), operation.clone(), output.cloned()),
+            || {
+                let question = Question::Judge {
+                    state: decode(state),
+                    operation: decode(operation),
+                    result: output.map(|it| decode(it)),
+                };
+                self.0.ask(question, |answer| match answer {
+                    Answer::JudgeOk { states } => {
+                        Some(states.into_iter().map(|it| encode(it).into()).collect())
+                    }
+                    _ => None,
+                })
             },
-        );
-        TRANSITIONS.with_borrow_mut(|all| {
-            if all.len() >= REMEMBERED_MAX {
-                all.clear();
-            }
-            all.insert(key, transition.clone());
-        });
-        transition
+        )
+    }
+
+    fn state_heap_bytes(&self, state: &Json) -> usize {
+        state.len()
     }
 }
 
@@ -185,7 +244,7 @@ impl DynWorkload for ChildWorkload {
         };
         self.ask(question, |answer| match answer {
             Answer::DrawOk { operation } => Some(encode(operation)),
-            Answer::ModelOk { .. } => None,
+            _ => None,
         })
     }
 
@@ -211,6 +270,12 @@ impl DynWorkload for ChildWorkload {
 
     fn model(&self) -> Option<ModelChecker> {
         let input = |operation: Operation<'_>| (operation.kind, operation.bytes.into());
-        Some(ModelChecker::new(*self, input, |_, result| result.into()))
+        Some(if self.declaration.judges {
+            ModelChecker::new(PowerSet(JudgingModel(*self)), input, |_, result| {
+                result.into()
+            })
+        } else {
+            ModelChecker::new(*self, input, |_, result| result.into())
+        })
     }
 }

@@ -3,6 +3,7 @@
 mod check;
 mod history;
 mod model;
+mod nondeterministic;
 mod result;
 #[cfg(test)]
 mod tests;
@@ -10,4 +11,5 @@ mod tests;
 pub use check::{check, check_with_budget};
 pub use history::{History, HistoryError, OperationId};
 pub use model::Model;
+pub use nondeterministic::{NondeterministicModel, PowerSet};
 pub use result::{CheckResult, Counterexample};

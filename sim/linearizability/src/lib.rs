@@ -127,8 +127,8 @@ pub mod released;
 
 pub use checker::budget::{Budget, Exhausted};
 pub use custom::{
-    CheckResult, Counterexample, History, HistoryError, Model, OperationId, check,
-    check_with_budget,
+    CheckResult, Counterexample, History, HistoryError, Model, NondeterministicModel, OperationId,
+    PowerSet, check, check_with_budget,
 };
 pub use history::spec::Effect;
 

@@ -83,7 +83,7 @@ pub trait Model {
     /// it never was.
     ///
     /// Several outputs may be legal in one state, but each leads to a single next state. To model
-    /// hidden nondeterminism, let `State` be the set of possible states.
+    /// hidden nondeterminism, implement [`NondeterministicModel`](crate::NondeterministicModel).
     fn step(
         &self,
         state: &Self::State,
