@@ -73,6 +73,13 @@ impl Focus {
         if let Some(witness) = returned.and_then(|failing| last_witness(page, failing)) {
             focus.add_operation(page, witness);
         }
+        let message = page.message.as_deref().unwrap_or_default();
+        for cited in operations
+            .iter()
+            .filter(|it| message.contains(&format!("` (#{})", it.call.number)))
+        {
+            focus.add_operation(page, cited);
+        }
         Some(focus)
     }
 

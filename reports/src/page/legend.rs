@@ -68,7 +68,7 @@ const GROUPS: [Group; 8] = [
         hue: 1,
         messages: "lease-request,lease-grant,lease-release,read-index|MsgReadIndex,\
             read-index-reply|MsgReadIndexResp",
-        events: "lease,reads-under-lease,holds-lease,gives-up-lease,withholds-promise",
+        events: "lease,reads-under-lease,holds-lease,gives-up-lease,withholds-promise,consumer",
     },
     Group {
         title: "Routine",

@@ -1,5 +1,6 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+pub mod feed;
 mod observation;
 mod platform;
 mod runner;

@@ -63,6 +63,7 @@ mod terms;
 mod votes;
 
 use crate::workload::{log_replay, state_machine};
+use crate::{feeds as queue, feeds as stream};
 
 // Checkers receive a signal in this order, which decides which of two violations is reported.
 registry::checkers! {
@@ -97,6 +98,8 @@ registry::checkers! {
     match_index::MatchIndexChecker,
     state_machine::StateMachineChecker,
     log_replay::LogReplayChecker,
+    stream::StreamChecker,
+    queue::QueueChecker,
 }
 
 #[cfg(test)]

@@ -50,6 +50,7 @@
 //! ```
 
 pub mod checkers;
+mod feeds;
 #[doc(hidden)]
 pub mod internal;
 pub mod panics;

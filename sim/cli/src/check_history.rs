@@ -1,6 +1,8 @@
 //! `synod check-history`: checks a recorded history for linearizability, and reports the result as
 //! text, JSON or an HTML timeline.
 
+mod total_queue;
+
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -41,6 +43,9 @@ or false. `read` returns the whole set, as a list or a set.
 
 queue: a `dequeue` that returns nil found the queue empty, unless --nil is `unknown`. `drain` \
 dequeues until the queue is empty, and returns the values in order.
+
+total-queue: every successful `enqueue` must be dequeued or drained, and no other value may be that \
+was never enqueued. Duplicates are only counted. The exit status is 0 for a valid history.
 
 multi-register: a transaction is written `:f :txn, :value [[:read :x nil] [:write :y 2]]`. Reads \
 see earlier writes of the same transaction, and --nil applies to them.
@@ -194,10 +199,12 @@ fn time_field_arg() -> Arg {
 fn model_parser() -> impl TypedValueParser<Value = ModelArg> {
     let counter = PossibleValue::new(DataType::Counter.name())
         .help("An integer, or one per key: add, incr, decr, read");
+    let total_queue = PossibleValue::new(total_queue::NAME)
+        .help("An at-least-once queue in any order: enqueue, dequeue, drain");
     let models = ModelArg::value_variants()
         .iter()
         .filter_map(ValueEnum::to_possible_value);
-    PossibleValuesParser::new(models.chain([counter]))
+    PossibleValuesParser::new(models.chain([counter, total_queue]))
         .map(|name| ModelArg::from_str(&name, false).unwrap_or(ModelArg::Register))
 }
 
@@ -216,6 +223,12 @@ pub(super) fn run_parsed(args: &CheckHistoryArgs, matches: &ArgMatches) -> u8 {
             Some("none") => TimeField::LineOrder,
             Some(name) => TimeField::Named(name.trim_start_matches(':').into()),
         };
+        if matches
+            .get_raw("model")
+            .is_some_and(|mut names| names.any(|name| name == total_queue::NAME))
+        {
+            return total_queue::run(args, options);
+        }
     }
     run_with(args, options)
 }

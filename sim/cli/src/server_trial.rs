@@ -104,6 +104,8 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let Some((verdict, failure)) = failure else {
         let mut failure = None;
         if let Some(steps) = further_steps(subject) {
+            // Without the consumers, a bug of a watch cannot end this trial early.
+            let text = text.split("[[layer]]").next().unwrap_or(text);
             (trial, failure) = observe(&format!("{text}[end]\ntime = '600s'\n{steps}"))?;
         }
         trial.warnings.iter().for_each(|it| warn(it));
@@ -150,13 +152,22 @@ pub(crate) fn check() -> Result<(), CommandError> {
 }
 
 fn checks() -> CheckFilter {
-    CheckFilter::only([
-        "linearizability",
-        "progress",
-        UNEXPLAINED_HALT,
-        EXPECTATION,
-        REPLICA_AUDIT,
-    ])
+    // Only the final drain shows that consumers get no events.
+    let drain = (!synod_adapter::internal::default_platform().feeds.is_empty())
+        .then_some(synod_check::checkers::filter::CLOSING_AUDIT);
+    CheckFilter::only(
+        [
+            "linearizability",
+            "progress",
+            "stream",
+            "queue",
+            UNEXPLAINED_HALT,
+            EXPECTATION,
+            REPLICA_AUDIT,
+        ]
+        .into_iter()
+        .chain(drain),
+    )
 }
 
 /// Returns the failure summary of the trial, unless another library replaces its scenario.

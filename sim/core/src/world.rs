@@ -56,6 +56,7 @@ pub mod clock;
 mod cluster;
 mod config;
 mod connections;
+mod consumers;
 mod context;
 pub mod counters;
 mod crash_point;

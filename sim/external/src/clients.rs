@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use synod_adapter::internal::feed::{Feed, Feeds};
 use synod_adapter::kit::client_codec::{PlainCodec, encode_reply};
 use synod_adapter::workload::OpaqueCall;
 use synod_adapter::{
@@ -118,7 +119,7 @@ const fn operation_of(action: &Action) -> Operation {
 pub(crate) struct Request<'a> {
     #[serde(flatten)]
     operation: RequestOperation<'a>,
-    /// Absent from `apply` and `query`.
+    /// Absent from `produce`, `enqueue`, `apply` and `query`.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<Cow<'a, str>>,
     /// Increases with each request of the client, and stays the same in a retry.
@@ -147,6 +148,14 @@ enum RequestOperation<'a> {
         create_if_not_exists: bool,
     },
     Delete,
+    /// Adds an entry to the log.
+    Produce {
+        value: Cow<'a, str>,
+    },
+    /// Adds a message to the queue.
+    Enqueue {
+        value: Cow<'a, str>,
+    },
     /// A write of the engine's own workload.
     Apply {
         /// Identifies the write in the run, for `applied`.
@@ -160,7 +169,7 @@ enum RequestOperation<'a> {
 }
 
 impl<'a> Request<'a> {
-    pub fn new(sequence: u64, answered_below: u64, call: &'a Call) -> Self {
+    pub fn new(sequence: u64, answered_below: u64, call: &'a Call, feeds: Feeds) -> Self {
         let text = |bytes: &'a [u8]| String::from_utf8_lossy(bytes);
         let own = OpaqueCall::of(call).map(|own| {
             let operation = workload::decode(own.operation().bytes);
@@ -168,6 +177,15 @@ impl<'a> Request<'a> {
                 OpaqueCall::Write(id, _) => RequestOperation::Apply { id, operation },
                 _ => RequestOperation::Query { operation },
             }
+        });
+        let own = own.or_else(|| match (feeds.of_message(&call.key)?, &call.action) {
+            (Feed::Log, Action::Put(value)) => {
+                Some(RequestOperation::Produce { value: text(value) })
+            }
+            (Feed::Queue, Action::Put(value)) => {
+                Some(RequestOperation::Enqueue { value: text(value) })
+            }
+            _ => None,
         });
         let key = own.is_none().then(|| text(&call.key));
         let operation = own.unwrap_or_else(|| match &call.action {
@@ -218,6 +236,8 @@ enum ReplyKind {
     AppendOk,
     CasOk,
     DeleteOk,
+    ProduceOk,
+    EnqueueOk,
     ApplyOk,
     QueryOk,
     Error,
@@ -244,7 +264,10 @@ impl Reply {
         let value = self.value.map(|value| value.as_bytes().into());
         Ok(match (self.kind, operation) {
             (ReplyKind::ReadOk, Operation::Read) => done(Return::Value(value)),
-            (ReplyKind::WriteOk, Operation::Write)
+            (
+                ReplyKind::WriteOk | ReplyKind::ProduceOk | ReplyKind::EnqueueOk,
+                Operation::Write,
+            )
             | (ReplyKind::AppendOk, Operation::Append)
             | (ReplyKind::CasOk, Operation::Cas)
             | (ReplyKind::DeleteOk, Operation::Delete) => done(Return::Done),
@@ -281,7 +304,7 @@ mod tests {
             key: b"k"[..].into(),
             action,
         };
-        reply["in_reply_to"] = Request::new(5, 0, &call).msg_id.into();
+        reply["in_reply_to"] = Request::new(5, 0, &call, Feeds::default()).msg_id.into();
         let reply: Reply = serde_json::from_value(reply).unwrap();
         reply.decode(|name| (name == "r2").then_some(Node(1))).ok()
     }

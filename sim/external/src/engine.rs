@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
+use synod_adapter::internal::Platform;
 use synod_adapter::internal::Runner;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::workload::DynWorkload;
@@ -191,6 +192,14 @@ impl Subject for Engine {
 
     fn workload(&self) -> Option<&dyn DynWorkload> {
         Some(self.0.workload.as_ref()?)
+    }
+
+    fn declared_platform(&self) -> Platform {
+        Platform {
+            feeds: self.0.handshake.feeds(),
+            lacks_store: self.0.handshake.has_only_messages(),
+            ..Platform::default()
+        }
     }
 
     fn capabilities(&self) -> Capabilities {

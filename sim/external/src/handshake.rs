@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::internal::feed::Feeds;
 use synod_adapter::{LogEventKind, ProtocolFamily};
 
 use crate::child_error::ProtocolError;
@@ -149,6 +150,12 @@ pub(crate) enum Operation {
     Append,
     Cas,
     Delete,
+    Watch,
+    Produce,
+    Fetch,
+    Enqueue,
+    Dequeue,
+    Ack,
 }
 
 #[derive(Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
@@ -204,8 +211,18 @@ impl Handshake {
         let is_whole_sectors = |bytes: u32| bytes > 0 && bytes.is_multiple_of(512);
         let rules = [
             (
-                self.offers(Operation::Read) && self.offers(Operation::Write),
+                self.offers(Operation::Read) && self.offers(Operation::Write)
+                    || self.has_only_messages(),
                 "`operations` must include `read` and `write`",
+            ),
+            (
+                self.offers(Operation::Produce) == self.offers(Operation::Fetch),
+                "a log needs the `operations` `produce` and `fetch`",
+            ),
+            (
+                [Operation::Dequeue, Operation::Ack].map(|it| self.offers(it))
+                    == [self.offers(Operation::Enqueue); 2],
+                "a queue needs the `operations` `enqueue`, `dequeue` and `ack`",
             ),
             (
                 self.workload.is_none() || self.operations.is_none(),
@@ -244,6 +261,24 @@ impl Handshake {
         ];
         let broken = rules.into_iter().find(|(holds, _)| !holds);
         broken.map_or(Ok(()), |(_, rule)| Err(ProtocolError::HandshakeRule(rule)))
+    }
+
+    /// Returns whether the engine has a log or a queue, and no operation on keys.
+    pub fn has_only_messages(&self) -> bool {
+        use Operation::{Ack, Dequeue, Enqueue, Fetch, Produce};
+        self.operations.as_ref().is_some_and(|all| {
+            !all.is_empty()
+                && all
+                    .iter()
+                    .all(|it| matches!(it, Produce | Fetch | Enqueue | Dequeue | Ack))
+        })
+    }
+
+    pub fn feeds(&self) -> Feeds {
+        Feeds(
+            [Operation::Watch, Operation::Fetch, Operation::Dequeue]
+                .map(|it| self.offers(it).then_some(1)),
+        )
     }
 
     pub fn offers(&self, operation: Operation) -> bool {

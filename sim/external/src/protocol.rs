@@ -344,6 +344,11 @@ impl TryFrom<String> for Base64 {
     }
 }
 
+// These types derive their schema only in tests.
+#[cfg(test)]
+#[path = "../../adapter/src/internal/feed/messages.rs"]
+mod consumer_messages;
+
 #[cfg(test)]
 mod tests {
     use schemars::JsonSchema;
@@ -375,6 +380,7 @@ mod tests {
         Notice(Notice<'a>),
         Request(Request<'a>),
         Question(Question),
+        Consumer(consumer_messages::ConsumerRequest),
         Peer(PeerBody<'a>),
     }
 
@@ -385,6 +391,7 @@ mod tests {
         Handshake(Box<Handshake>),
         ToSimulator(Command),
         ToClient(Reply),
+        ToConsumer(consumer_messages::ConsumerReply),
         Answer(Answer),
         ToPeer(PeerBody<'a>),
     }

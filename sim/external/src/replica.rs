@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use serde::Serialize;
 use serde_json::value::RawValue;
+use synod_adapter::internal::feed::ConsumerReply;
 use synod_adapter::kit::client_codec;
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::workload::report_write;
@@ -150,8 +151,13 @@ impl Replica {
             }
             self.emit(Output::Send { to, bytes }, out);
         } else if let Some(client) = number_after('c', &dest) {
-            let bytes = parse_body::<Reply>(body)?.encode(|name| self.replica_named(name))?;
             let to = Client(client);
+            let bytes = if self.engine.handshake.feeds().is_consumer(to) {
+                parse_body::<ConsumerReply>(body)?;
+                body.get().as_bytes().into()
+            } else {
+                parse_body::<Reply>(body)?.encode(|name| self.replica_named(name))?
+            };
             self.emit(Output::Reply { to, bytes }, out);
         } else {
             return Err(ProtocolError::UnknownDestination);
@@ -270,11 +276,19 @@ impl Process for Replica {
                     self.send(&src, now, body, out);
                 }
             }
+            Input::Request { from, bytes } if self.engine.handshake.feeds().is_consumer(from) => {
+                self.send(&from.to_string(), now, workload::decode(bytes), out)
+            }
             Input::Request { from, bytes } => {
                 if let Some(client_codec::Request::Call(_, sequence, answered_below, call)) =
                     client_codec::request(bytes)
                 {
-                    let request = Request::new(sequence, answered_below, &call);
+                    let request = Request::new(
+                        sequence,
+                        answered_below,
+                        &call,
+                        self.engine.handshake.feeds(),
+                    );
                     self.send(&from.to_string(), now, request, out);
                 }
             }

@@ -4,6 +4,8 @@
 //! local [connection](connections), or as a [line](lines) to a program.
 
 mod connections;
+mod consumers;
+mod documents;
 pub mod frontend;
 mod integers;
 mod lines;
@@ -25,15 +27,7 @@ impl ClientCodec for ClientRules {
     }
 
     fn offers(&self, action: &Action) -> bool {
-        let name = OperationName::of(action);
-        match &self.operations {
-            _ if !self.protocol.uses_lines() => self.of(name).is_some(),
-            Some(names) => names.contains(&name),
-            None => matches!(
-                name,
-                OperationName::Get | OperationName::Put | OperationName::Cas
-            ),
-        }
+        self.has(OperationName::of(action))
     }
 
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes {

@@ -301,6 +301,8 @@ impl NativeServer for Definition {
     fn platform(&self) -> Platform {
         Platform {
             has_page_cache: true,
+            feeds: self.file.client.feeds(),
+            lacks_store: self.file.client.lacks_store(),
             replica_duty: self.file.client.replica_duty(),
             has_digest: self.file.digest.is_some(),
             has_local_reads: self.file.client.local_get.is_some(),

@@ -1,5 +1,6 @@
 //! The keys of a server file. Their doc comments become the descriptions in the schema.
 
+mod consumers;
 mod operator;
 pub mod placeholders;
 #[cfg(test)]
@@ -13,12 +14,15 @@ use std::ops::Range;
 use regex_lite::Regex;
 use serde::{Deserialize, Deserializer, de};
 use synod_adapter::Action;
+use synod_adapter::Call;
 use synod_adapter::internal::ReplicaDuty;
+use synod_adapter::internal::feed::{Feed, Feeds};
 use synod_adapter::server::LockAction;
 pub(crate) use synod_scenario::internal::FaultClass;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
+pub(crate) use self::consumers::ConsumerRules;
 use self::operator::OperatorCommands;
 pub(crate) use self::validate::{ignored_values, parse};
 
@@ -319,6 +323,18 @@ pub(crate) struct ClientRules {
     pub delete: Option<OperationRules>,
     /// With `resp` and `http`, a lock that expires.
     pub lock: Option<LockRules>,
+    /// With `http`, reads the changes of the keys from `{prefix}` up to `{prefix-end}`, starting at `{position}`.
+    pub watch: Option<ConsumerRules>,
+    /// With `http`, adds `{value}` to a log.
+    pub produce: Option<OperationRules>,
+    /// With `http`, reads that log from `{position}`.
+    pub fetch: Option<ConsumerRules>,
+    /// With `http`, adds `{value}` to an at-least-once queue.
+    pub enqueue: Option<OperationRules>,
+    /// With `http`, gets messages of that queue. The server must deliver them again unless they get an `ack`.
+    pub dequeue: Option<ConsumerRules>,
+    /// With `http`, removes the message that was delivered with `{receipt}`.
+    pub ack: Option<OperationRules>,
 }
 
 /// The requests for the lock `{key}` of the owner `{value}`. A reply that matches `ok` is a success, and
@@ -327,7 +343,7 @@ pub(crate) struct ClientRules {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, expecting = "a table with `acquire`")]
 pub(crate) struct LockRules {
-    /// Takes the lock for at least `{ttl-ms}`, if it is free.
+    /// Takes the lock for at least `{ttl-ms}` or `{ttl-s}`, if it is free.
     pub acquire: OperationRules,
     /// Keeps the lock for at least `{ttl-ms}`. It must not shorten the lock of another owner.
     pub renew: Option<OperationRules>,
@@ -349,7 +365,7 @@ impl LockRules {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 enum EveryReplica {
-    /// The member returns the result, after the heal and in quiet periods.
+    /// The member returns the result, after the heal and in quiet periods. After the heal, it also serves the watch and the log.
     Serves,
     /// The member returns the result, a refusal or an error, after the heal.
     Replies,
@@ -360,6 +376,7 @@ enum EveryReplica {
 impl ClientRules {
     pub fn replica_duty(&self) -> ReplicaDuty {
         match (self.every_replica, *self.protocol) {
+            (None | Some(EveryReplica::Replies), _) if self.lacks_store() => ReplicaDuty::None,
             (Some(EveryReplica::Serves), _) => ReplicaDuty::Serve,
             (Some(EveryReplica::Unchecked), _) | (None, WireProtocol::Maelstrom) => {
                 ReplicaDuty::None
@@ -381,7 +398,54 @@ impl ClientRules {
             OperationName::Cas => self.cas.as_ref(),
             OperationName::Create => self.create.as_ref(),
             OperationName::Delete => self.delete.as_ref(),
+            OperationName::Produce => self.produce.as_ref(),
+            OperationName::Enqueue => self.enqueue.as_ref(),
+            OperationName::Ack => self.ack.as_ref(),
+            OperationName::Watch | OperationName::Fetch | OperationName::Dequeue => None,
         }
+    }
+
+    pub fn has(&self, name: OperationName) -> bool {
+        match (&self.operations, name) {
+            (Some(names), _) => names.contains(&name),
+            _ if self.protocol.uses_lines() => matches!(
+                name,
+                OperationName::Get | OperationName::Put | OperationName::Cas
+            ),
+            (_, OperationName::Watch) => self.watch.is_some(),
+            (_, OperationName::Fetch) => self.fetch.is_some(),
+            (_, OperationName::Dequeue) => self.dequeue.is_some(),
+            _ => self.of(name).is_some(),
+        }
+    }
+
+    pub fn feeds(&self) -> Feeds {
+        let reads = [
+            (OperationName::Watch, &self.watch),
+            (OperationName::Fetch, &self.fetch),
+            (OperationName::Dequeue, &self.dequeue),
+        ];
+        Feeds(reads.map(|(name, rules)| {
+            self.has(name)
+                .then(|| rules.as_ref().and_then(|it| it.first_position).unwrap_or(1))
+        }))
+    }
+
+    /// Returns whether the server has a log or a queue, and no operation on keys.
+    pub fn lacks_store(&self) -> bool {
+        use OperationName::{Append, Cas, Create, Delete, Enqueue, Get, Produce, Put, Watch};
+        (self.has(Produce) || self.has(Enqueue) || !self.feeds().is_empty())
+            && ![Get, Put, Append, Cas, Create, Delete, Watch]
+                .into_iter()
+                .any(|it| self.has(it))
+    }
+
+    pub fn of_call(&self, call: &Call) -> Option<&OperationRules> {
+        self.of(match self.feeds().of_message(&call.key) {
+            Some(Feed::Log) => OperationName::Produce,
+            Some(_) => OperationName::Enqueue,
+            None => OperationName::of(&call.action),
+        })
     }
 }
 
@@ -395,6 +459,12 @@ pub(crate) enum OperationName {
     Cas,
     Create,
     Delete,
+    Watch,
+    Produce,
+    Fetch,
+    Enqueue,
+    Dequeue,
+    Ack,
 }
 
 impl OperationName {
@@ -466,4 +536,29 @@ pub(crate) struct OperationRules {
     /// The JSON pointer of the value in a reply to `get`, or in a mismatch. By default, `get` takes the whole
     /// body or string.
     pub value: Option<Placed<String>>,
+    /// Requests that are sent first, in order. Later ones can use values from their replies. If one fails, the
+    /// operation is refused, so none may change a key or a lock.
+    #[serde(default)]
+    pub before: Vec<EarlierRequest>,
+}
+
+/// A request that prepares an operation, such as a read of a version or the grant of a lease.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, expecting = "a table with `request`")]
+pub(crate) struct EarlierRequest {
+    /// As in the operation.
+    pub request: Template,
+    /// The body of an HTTP request.
+    pub body: Option<Template>,
+    /// New placeholders, each with the JSON pointer of its string or number in the reply. `""` is the whole reply.
+    #[serde(default)]
+    pub save: BTreeMap<String, Placed<String>>,
+    /// The JSON pointer of a value that must be `{expected}` in a `cas`, or the owner of a lock. Otherwise the
+    /// operation is refused.
+    pub value: Option<Placed<String>>,
+    /// The encoding of that value. By default, that of `[client]`.
+    pub encoding: Option<Encoding>,
+    /// Replies that report a missing key. The operation is then refused.
+    pub absent: Option<Pattern>,
 }

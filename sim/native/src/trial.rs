@@ -16,6 +16,8 @@ const LINES_MAX: usize = 16;
 pub(crate) struct Trial {
     exchanges: Vec<String>,
     pub unrecognised: BTreeSet<String>,
+    /// The longest such observation, which most likely has events at another pointer.
+    without_events: String,
     has_written: bool,
     has_led: bool,
     /// For each command that has failed since its last success, the most detailed failure.
@@ -46,6 +48,9 @@ impl Trial {
                 Observation::UnrecognisedReply(reply) if self.unrecognised.len() < LINES_MAX => {
                     self.unrecognised.insert(reply.clone());
                 }
+                Observation::NoEvents(text) if text.len() > self.without_events.len() => {
+                    self.without_events.clone_from(text)
+                }
                 Observation::LockReply(outcome) => {
                     self.has_locked = self
                         .has_locked
@@ -74,6 +79,12 @@ impl Trial {
                 .iter()
                 .map(|reply| format!("unrecognised: {reply}")),
         );
+        if !self.without_events.is_empty() {
+            report.exchanges.push(format!(
+                "the pointers `events`, `position` and `value` find no event in: {}",
+                self.without_events
+            ));
+        }
         let restarts = file
             .tolerates
             .iter()

@@ -110,6 +110,30 @@ pub enum Operation {
     /// Starts a last-quorum audit after each of this many fsyncs, or at once if that is 0.
     Audit(u8),
     Traffic(Burst, Traffic),
+    /// Starts a consumer of the feed at each target, if the engine has that feed.
+    Consume(synod_adapter::internal::feed::Feed, ConsumerSettings),
+}
+
+/// The keys of a `consume` action.
+#[derive(Clone, Copy, Default, Debug)]
+#[expect(missing_docs, reason = "`kinds/consume.rs` documents each of them")]
+pub struct ConsumerSettings {
+    pub start: ConsumerStart,
+    pub pause: Option<Span>,
+    pub reconnect: Option<Span>,
+    pub abandon_ppm: u32,
+}
+
+/// The position from which a consumer reads.
+#[derive(Clone, Copy, Default, Debug)]
+pub enum ConsumerStart {
+    /// The first position.
+    #[default]
+    Beginning,
+    /// That of a random event that another consumer has seen.
+    Middle,
+    /// The one after all such events.
+    End,
 }
 
 /// The operations of a `reads` or `writes` action.

@@ -54,6 +54,8 @@ macro_rules! register {
     };
 }
 
+pub use self::consume::consumed_feeds;
+
 // In the order of the reference page.
 register! {
     partition,
@@ -73,6 +75,7 @@ register! {
     maintenance,
     audit,
     lock,
+    consume,
     quiesce,
     invoke_at,
     initial_learners,

@@ -9,6 +9,7 @@ mod disk_model;
 mod disk_vs_folder;
 mod explain;
 mod external;
+mod feeds;
 mod fuzz_histories;
 mod fuzz_scenarios;
 mod golden;

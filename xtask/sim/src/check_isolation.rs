@@ -126,7 +126,9 @@ mod tests {
             "log-replay",
             "match-index",
             "one-leader",
+            "queue",
             "state-machine",
+            "stream",
             "terms",
             "votes",
         ];

@@ -37,6 +37,8 @@ pub enum Observation {
     LocalState(String, String),
     /// The start of a request or a reply.
     Exchange(String),
+    /// The start of a document for a consumer that has no event with a value.
+    NoEvents(String),
     /// A request for a lock was answered. The outcome is `None` if no rule fits the reply.
     LockReply(Option<TaskOutcome>),
     /// The command with this key of the server file has ended. A failure has its output.

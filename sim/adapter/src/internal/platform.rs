@@ -29,6 +29,10 @@ pub struct Platform {
     pub limits_own_steps: bool,
     /// Whether a replica takes [`Task::Lock`](crate::server::Task::Lock).
     pub has_locks: bool,
+    /// The watch, the log and the queue of the engine.
+    pub feeds: super::feed::Feeds,
+    /// Whether the engine has only those, and no key-value store.
+    pub lacks_store: bool,
     /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
     pub refuses_old_copies: bool,
     /// Whether the ballots of its leaders and candidates are stand-ins that only order them, and are never shown.

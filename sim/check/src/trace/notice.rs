@@ -130,6 +130,12 @@ pub enum Notice<'a> {
     },
     /// The protocol that the engine declares. This precedes `LogReporting`; without it, that is Raft.
     LogFamily(ProtocolFamily),
+    /// The simulator has compared a part of the history of a watch, a log or a queue.
+    #[doc(hidden)]
+    FeedChecked(
+        synod_adapter::internal::feed::Feed,
+        &'a crate::checkers::signal::CheckResult,
+    ),
 }
 
 /// The occasion on which a replica reports log events.
@@ -151,7 +157,7 @@ impl Notice<'_> {
     pub const fn kind(&self) -> SignalMask {
         match self {
             Self::ReadFeatures { .. } => SignalMask::CLIENTS.union(SignalMask::NOTICES),
-            Self::WeakRead(_) => SignalMask::CLIENTS,
+            Self::FeedChecked(..) | Self::WeakRead(_) => SignalMask::CLIENTS,
             Self::Workload { .. } | Self::Machine { .. } => {
                 SignalMask::CLIENTS.union(SignalMask::MACHINES)
             }

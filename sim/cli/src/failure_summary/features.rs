@@ -17,6 +17,8 @@ const LEASE_HOLDERS: usize = 2;
 const CHANGE_ROWS: usize = 6;
 /// The number of different refusals that are shown, besides the leader's.
 const REFUSALS: usize = 2;
+/// The row limit for each consumer.
+const CONSUMER_ROWS: usize = 3;
 
 const LEASE: &str = "lease";
 const LEASE_READ: &str = "reads-under-lease";
@@ -38,6 +40,7 @@ const OTHER_CHANGES: [&str; 6] = [
 /// Returns the positions in `log` of the events that bear on `suspects`.
 pub(super) fn select(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
     let mut selected = changes(log);
+    selected.extend(deliveries(log, suspects));
     let reply = suspects.reply();
     let lease_read = reply.and_then(|reply| {
         let read = steps::previous(log, reply, |line| line.has_tag(&[LEASE_READ]))?;
@@ -57,6 +60,31 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
         selected.extend(refusals(log));
     }
     selected
+}
+
+/// Returns the deliveries to consumers that the failure names, each with the last steps of its consumer.
+fn deliveries(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
+    fn consumer(line: &Entry) -> Option<&str> {
+        let is_name = |word: &&str| {
+            word.strip_prefix('c')
+                .is_some_and(|it| it.parse::<u16>().is_ok())
+        };
+        line.has_tag(&[synod_check::internal::CONSUMER_LINE])
+            .then(|| line.text.split([' ', '(']).find(is_name))?
+    }
+    let named = positions(log, 0, |line| {
+        suspects.mentions.events.contains(&line.number) && consumer(line).is_some()
+    });
+    named
+        .flat_map(|end| {
+            last(
+                CONSUMER_ROWS,
+                positions(&log[..=end], 0, |line| {
+                    consumer(line) == consumer(&log[end])
+                }),
+            )
+        })
+        .collect()
 }
 
 /// Returns the send of the reply, if `log` ends with the result of a read that is not linearizable.

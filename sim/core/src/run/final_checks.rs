@@ -55,7 +55,12 @@ impl<J: TestOracle> Run<J> {
                 asked as u64,
             )];
             let lagging = self.world.describe_lagging(&self.healed_members());
-            symptoms.extend(lagging.into_iter().map(FailureReason::text));
+            symptoms.extend(
+                lagging
+                    .into_iter()
+                    .chain(self.world.drain_symptom())
+                    .map(FailureReason::text),
+            );
             self.report_stall(CLOSING_AUDIT, symptoms)?;
             return self.finish_final_reads();
         }

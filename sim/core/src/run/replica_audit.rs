@@ -17,6 +17,8 @@ synod_check::reasons! {
          that replica last served a client";
     silent_after_heal(node: Replica, within: Context) =
         "{node} did not answer a read within {within}, although the healed cluster does";
+    stream_unserved(node: Replica, feed: Context, within: Context) =
+        "{node} did not deliver a new event of the {feed} within {within}, although another replica did";
     no_convergence(within: Context, difference: Context) =
         "the healed replicas did not converge within {within}: {difference}";
 }
@@ -141,6 +143,9 @@ impl<J: TestOracle> Run<J> {
                 slow_in_quiet_period(node, within)
             }
             Some(Finding::Silent(node)) => silent_after_heal(node, within),
+            Some(Finding::Unserved(feed, node)) => {
+                stream_unserved(node, feed.name().to_owned(), within)
+            }
             Some(Finding::Differs(part, values)) => {
                 no_convergence(within, describe_difference(&part, values))
             }

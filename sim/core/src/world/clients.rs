@@ -7,6 +7,7 @@ pub(super) mod client;
 mod completion;
 mod generator;
 mod own_operations;
+mod producers;
 mod replica_reads;
 mod replies;
 mod service;
@@ -17,6 +18,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use synod_adapter::ids::{Client, Node};
+use synod_adapter::internal::feed::Feed;
 use synod_adapter::process::ClientCodec;
 use synod_adapter::reads::ReadMode;
 use synod_adapter::time::{Instant, Span};
@@ -29,6 +31,7 @@ use synod_scenario::plan::Workload;
 
 use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
 use self::own_operations::OwnOperations;
+use self::producers::Producers;
 use self::replica_reads::WeakReads;
 pub(super) use self::replies::{Acknowledgement, Completion};
 use self::service::ServiceStats;
@@ -38,6 +41,9 @@ use super::config::RunConfig;
 use super::context::Context;
 use super::network::Network;
 use super::scheduled_event::ScheduledEvent;
+
+/// The number of sessions in which an audit sends all its reads at once.
+const HASTY_SESSIONS_MAX: u64 = 8;
 
 /// How a client picks the replica for a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +68,7 @@ pub(super) struct Clients {
     variations: ValueVariations,
     /// Set if the clients send a user's own operations.
     own: Option<OwnOperations>,
+    pub producers: Producers,
     each: Vec<ClientState>,
     /// Whether the workload may start requests.
     working: bool,
@@ -120,6 +127,7 @@ impl Clients {
             own: config
                 .workload
                 .map(|it| OwnOperations::new(it, config.payloads.clone())),
+            producers: Producers::new(config),
             working: false,
             is_quiesced: false,
             keys_to_preload: 0..0,
@@ -154,6 +162,7 @@ impl Clients {
         self.processes = original.processes;
         self.asked_for = original.asked_for;
         self.own.clone_from(&original.own);
+        self.producers.clone_from(&original.producers);
     }
 
     /// Keeps the open requests of the workload from timing out before `deadline`, and switches to
@@ -197,11 +206,41 @@ impl Clients {
             }
             None => self.keys.write(process, self.values),
         };
+        let call = match self.producers.choose(2 * self.values as usize) {
+            Some(feed) if self.producers.takes_all_writes => {
+                self.producers.call(feed, call.action, 0)
+            }
+            _ => call,
+        };
         let spec = RequestParameters {
             client,
             call,
             purpose: Purpose::Progress,
             patience: timeout,
+            on_refusal: OnRefusal::Retry,
+        };
+        self.submit_for_purpose(ctx, network, process, spec);
+    }
+
+    /// Starts a write to `feed` whose outcome only the feed's history records.
+    pub fn submit_marker(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: Client,
+        feed: Feed,
+        patience: Span,
+    ) {
+        let process = self.process(client.0);
+        self.values += 1;
+        let call = self
+            .producers
+            .call(feed, self.keys.write(process, self.values).action, 0);
+        let spec = RequestParameters {
+            client,
+            call,
+            purpose: Purpose::Marker(feed),
+            patience,
             on_refusal: OnRefusal::Retry,
         };
         self.submit_for_purpose(ctx, network, process, spec);
@@ -217,6 +256,10 @@ impl Clients {
         let client = spec.client.0;
         let state = &mut self.each[usize::from(client)];
         let mut request = Request::new(spec, state.next_scripted(), process, ctx.now);
+        // An engine may close a session that has too many requests, so a reader that keeps losing its session slows down.
+        if request.purpose == Purpose::Audit && state.registrations > HASTY_SESSIONS_MAX {
+            request.next_try += Span(client::BACKOFF.0 * state.requests.len() as u64);
+        }
         let is_routed = matches!(request.purpose, Purpose::Script(_) | Purpose::Audit);
         if let Some((node, mode)) = self.route.take_if(|_| is_routed) {
             request.only_to = Some(node);
@@ -280,6 +323,9 @@ impl Clients {
 
     /// Returns the keys of the gets that observe the whole state.
     pub fn audit_keys(&self) -> Vec<Text> {
+        if self.producers.takes_all_writes {
+            return Vec::new();
+        }
         let of_store = || self.keys.names.to_vec();
         self.own
             .as_ref()

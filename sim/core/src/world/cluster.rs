@@ -19,6 +19,7 @@ use super::clients::client::RequestParameters;
 use super::clients::workload::Keys;
 use super::config::RunConfig;
 use super::connections::Connections;
+use super::consumers::Consumers;
 use super::context::{DynObserver, SimContext};
 use super::crash_point::CrashPointState;
 use super::disk::PowerReport;
@@ -47,6 +48,7 @@ pub(super) struct Cluster<O: ?Sized> {
     pub network: Network,
     pub clients: Clients,
     pub locks: LockClients,
+    pub consumers: Consumers,
     pub nemesis: Nemesis,
     pub membership: MembershipMonitor,
     pub trackers: Trackers,
@@ -74,6 +76,7 @@ impl Cluster<()> {
             network: Network::new(&config, clients.into()),
             clients: Clients::new(&config, keys, clients),
             locks: LockClients::new(&config),
+            consumers: Consumers::default(),
             nemesis: Nemesis::default(),
             membership: MembershipMonitor::new(&config),
             trackers: Trackers::new(&config),
@@ -93,6 +96,7 @@ impl Cluster<()> {
             network: self.network,
             clients: self.clients,
             locks: self.locks,
+            consumers: self.consumers,
             nemesis: self.nemesis,
             membership: self.membership,
             trackers: self.trackers,
@@ -174,6 +178,7 @@ impl<'o> DynCluster<'o> {
             network: self.network.clone(),
             clients: self.clients.clone(),
             locks: self.locks.clone(),
+            consumers: self.consumers.clone(),
             nemesis: self.nemesis.clone(),
             membership: self.membership.clone(),
             trackers: self.trackers.clone(),
@@ -216,6 +221,7 @@ impl<'o> DynCluster<'o> {
         fork.instrumentation.exclude_from_checks();
         fork.storage_checks.injected = self.storage_checks.injected.clone();
         fork.clients.number_from(&self.clients);
+        fork.consumers = self.consumers.after_outage();
         fork.membership.log = self.membership.log.clone();
         fork.membership.is_active = self.membership.is_active;
         fork.clients.unlisted = self.clients.unlisted;

@@ -14,6 +14,7 @@ use synod_scenario::internal::is_triggered;
 use synod_scenario::kinds::Operation;
 
 use super::cluster::DynCluster;
+use super::consumers;
 use super::counters::Effect;
 use super::disk::{CorruptionKind, CorruptionRequest};
 use super::locks;
@@ -118,6 +119,7 @@ impl FaultInjector<'_, '_> {
                 | Operation::Burst(_)
                 | Operation::Traffic(..)
                 | Operation::Lock(_)
+                | Operation::Consume(..)
                 | Operation::Quiesce { .. }
                 | Operation::PreloadCold(..)
                 | Operation::Maintenance(_)
@@ -151,6 +153,9 @@ impl FaultInjector<'_, '_> {
                         cluster.request_maintenance(*node, name.as_deref(), number);
                     }
                 }
+                Operation::Consume(feed, settings) => nodes
+                    .iter()
+                    .for_each(|node| consumers::start(cluster, number, feed, *node, settings)),
                 Operation::Lock(ttl) => locks::start(cluster, number, ttl),
                 Operation::Preload => clients.preload(
                     ctx,

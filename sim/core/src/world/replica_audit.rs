@@ -4,6 +4,7 @@
 //! the cluster is available. If it is not, the audit has no finding, and leaves the stall to the `progress` check.
 
 use synod_adapter::Node;
+use synod_adapter::internal::feed::Feed;
 use synod_adapter::internal::{MachineTask, ReplicaDuty};
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
@@ -11,6 +12,7 @@ use synod_scenario::fault::NonCoreFault;
 
 use super::clients::client::{OnRefusal, Purpose, RequestParameters};
 use super::cluster::DynCluster;
+use super::consumers::drain;
 use super::quorum_audit::QuorumReadResult;
 use super::quorum_audit::requests::AuditRound;
 use super::simulation::DynSimulation;
@@ -29,6 +31,8 @@ pub(crate) enum Occasion {
 #[derive(PartialEq)]
 pub(crate) enum Finding {
     Silent(Node),
+    /// A replica does not deliver the newest event of this feed.
+    Unserved(Feed, Node),
     /// Two replicas keep these different values of a part of their local states.
     Differs(String, [(Node, String); 2]),
     /// A local state is missing or empty, or keeps changing. This is only a warning.
@@ -66,7 +70,7 @@ impl ReplicaFork<'_, '_> {
             self.sim.cluster.clients.audit_keys(),
         );
         // One key comes first, so that a replica which hangs gets few retries.
-        let (first, rest) = keys.split_at_checked(1)?;
+        let (first, rest) = keys.split_at(keys.len().min(1));
         if occasion == Occasion::Quiet {
             let all = Vec::from_iter(self.sim.cluster.config.replicas());
             self.sim.faults().end_fault_phase(&all, NonCoreFault::Gone);
@@ -79,6 +83,28 @@ impl ReplicaFork<'_, '_> {
         self.silent_replica(first)
             .or_else(|| self.silent_replica(rest))
             .or_else(|| self.lasting_difference(&keys))
+            .or_else(|| self.unserved_stream())
+    }
+
+    /// Drains the feeds with consumers that stay at their replica. This writes, so it comes last.
+    fn unserved_stream(&mut self) -> Option<Finding> {
+        let cluster = &mut self.sim.cluster;
+        if cluster.config.platform.replica_duty != ReplicaDuty::Serve
+            || !drain::start(cluster, self.within + Span(1))
+        {
+            return None;
+        }
+        cluster.consumers.pinned = self.nodes.to_vec();
+        let end = cluster.ctx.now + self.within;
+        self.run_until(end, |cluster| !cluster.consumers.is_draining())?;
+        let cluster = &self.sim.cluster;
+        let members = Vec::from_iter(
+            self.nodes
+                .iter()
+                .copied()
+                .filter(|node| is_running_member(cluster, *node)),
+        );
+        drain::unserved(cluster, &members).map(|(feed, node)| Finding::Unserved(feed, node))
     }
 
     /// Returns `Some` if the cluster answers a `round` of requests.

@@ -170,6 +170,10 @@ pub(super) enum ScheduledEvent {
     TransferRetry(FaultNumber),
     /// The next request for the lock of this fault is due.
     Lock(FaultNumber),
+    /// The timer of this consumer expires.
+    Consumer(u16),
+    /// The next look at the progress of the drain is due.
+    Drain,
     /// A client's timer fires.
     Client(u16),
     /// The fault at this index of `Plan::nemesis` starts.

@@ -242,7 +242,7 @@ impl ScriptCursor {
                     }
                 }
                 Purpose::Value => self.finish_read(ctx, finished.outcome),
-                Purpose::Workload | Purpose::Progress | Purpose::Audit => {}
+                Purpose::Workload | Purpose::Progress | Purpose::Marker(_) | Purpose::Audit => {}
             }
         }
     }

@@ -16,6 +16,7 @@ use super::clients::client::{Purpose, RequestParameters};
 use super::clients::workload::Keys;
 use super::cluster::Cluster;
 use super::config::RunConfig;
+use super::consumers::{self, drain};
 use super::context::DynObserver;
 use super::faults::FaultInjector;
 use super::locks;
@@ -136,6 +137,16 @@ impl<'o> DynSimulation<'o> {
     /// Starts the read of the warm-up, unless it is open. Returns whether it has ended.
     fn is_warm(&mut self) -> bool {
         let cluster = &mut self.cluster;
+        if let Some(feed) = cluster
+            .clients
+            .producers
+            .choose(0)
+            .filter(|_| cluster.config.platform.lacks_store)
+        {
+            let end = Instant(0) + cluster.config.plan.heal.progress_within;
+            return cluster.ctx.now >= end
+                || drain::mark(cluster, &self.client_checks, feed, 0, end);
+        }
         if cluster.clients.open_for(Purpose::Audit) > 0 {
             return false;
         }
@@ -225,6 +236,10 @@ impl<'o> DynSimulation<'o> {
             ScheduledEvent::Commands(node) => cluster.deliver_commands(node),
             ScheduledEvent::Operator => self.operator.on_poll(cluster),
             ScheduledEvent::TransferRetry(fault) => transfer::retry(cluster, fault),
+            ScheduledEvent::Consumer(client) => {
+                consumers::on_timer(cluster, synod_adapter::ids::Client(client))
+            }
+            ScheduledEvent::Drain => drain::advance(cluster, &mut self.client_checks),
             ScheduledEvent::Lock(lock) => locks::send_next(cluster, lock),
             ScheduledEvent::Client(client) => {
                 cluster
@@ -318,7 +333,7 @@ impl<'o> DynSimulation<'o> {
             match request.purpose {
                 Purpose::Script(_) | Purpose::Value => self.script.answers.push(request),
                 Purpose::Progress | Purpose::Audit => self.client_checks.finished.push(request),
-                Purpose::Workload => {}
+                Purpose::Marker(_) | Purpose::Workload => {}
             }
         }
         self.script.tick |= !self.script.answers.is_empty();
@@ -334,6 +349,11 @@ impl<'o> DynSimulation<'o> {
     pub fn start_reads(&mut self, timeout: Span) -> usize {
         let (checks, it) = (&mut self.client_checks, &mut self.cluster);
         checks.start_reads(&mut it.ctx, &mut it.network, &mut it.clients, timeout)
+    }
+
+    /// Starts one read for each key, and a drain if the run has a feed. Returns the number of these.
+    pub fn start_full_read(&mut self, timeout: Span) -> usize {
+        self.start_reads(timeout) + usize::from(drain::start(&mut self.cluster, timeout))
     }
 
     /// Starts one write from the client of the audits.

@@ -516,7 +516,12 @@ impl<O: Observer> World<O> {
     /// Starts a round of check requests in which a client outside the workload reads every key.
     /// Returns the number of keys.
     pub fn start_final_reads(&mut self, timeout: Span) -> usize {
-        self.sim_mut().start_reads(timeout)
+        self.sim_mut().start_full_read(timeout)
+    }
+
+    /// Returns the reason why the last drain did not finish.
+    pub(crate) fn drain_symptom(&self) -> Option<String> {
+        self.sim.cluster.consumers.drain_symptom.clone()
     }
 
     /// Repeats the check requests of this round that ended without success, as after a lost session.
@@ -791,7 +796,7 @@ impl<O: Observer> World<O> {
 
     /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
     pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
-        AuditRound::read_all_keys(&mut self.sim, timeout).await_success(&mut self.sim)
+        AuditRound::read_everything(&mut self.sim, timeout).await_success(&mut self.sim)
     }
 
     /// Has the client of [`World::read_all_keys`] write once, and runs until the write succeeds or

@@ -9,19 +9,21 @@ use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
 use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Return, Session, Span};
 
+use super::consumers::ConsumerConnections;
 use super::meaning::{self, Meaning};
 use super::observations::{self, SHOWN_CHARACTERS};
-use super::{reply, request};
+use super::reply;
+use super::request::Operation;
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::address::Family;
 use crate::kernel::net::socket::{Protocol, Socket, State};
 use crate::kernel::net::{Network, SocketId, address_of};
-use crate::server_file::ClientRules;
+use crate::server_file::{ClientRules, OperationRules};
 use crate::server_log::printable;
 
 /// The most open attempts of one read. Beyond that, the oldest is abandoned.
 const ATTEMPTS_MAX: usize = 3;
-const REPLY_MAX: usize = 16 << 20;
+pub(super) const REPLY_MAX: usize = 16 << 20;
 
 /// The sender of a request.
 #[derive(Clone)]
@@ -46,6 +48,7 @@ impl Origin {
 #[derive(Clone)]
 struct Exchange {
     origin: Origin,
+    operation: Operation,
     commands: usize,
     socket: SocketId,
     received: Vec<u8>,
@@ -59,6 +62,7 @@ pub(crate) struct Connections {
     idle: Vec<(Option<Client>, SocketId)>,
     /// Oldest first.
     waiting: Vec<Exchange>,
+    consumers: ConsumerConnections,
     pub finished: Vec<(Task, TaskOutcome)>,
     pub observations: Vec<Observation>,
 }
@@ -69,6 +73,7 @@ impl Connections {
             rules,
             idle: Vec::new(),
             waiting: Vec::new(),
+            consumers: ConsumerConnections::new(rules),
             finished: Vec::new(),
             observations: Vec::new(),
         }
@@ -81,6 +86,11 @@ impl Connections {
         bytes: &[u8],
         out: &mut Vec<Output>,
     ) {
+        if self.rules.feeds().is_consumer(client) {
+            return self
+                .consumers
+                .on_request(net, client, bytes, out, &mut self.observations);
+        }
         let Some(Request::Call(_, sequence, answered_below, call)) = client_codec::request(bytes)
         else {
             return;
@@ -99,12 +109,8 @@ impl Connections {
         for exchange in self.waiting.extract_if(.., is_abandoned) {
             net.close(exchange.socket);
         }
-        if let Some(request) = request::of_call(
-            self.rules,
-            address_of(net.node),
-            &call,
-            sequence + u64::from(client.0),
-        ) && !self.send(net, Origin::Client(client, sequence, call.action), request)
+        if let Some(request) = Operation::of_call(self.rules, &call, sequence + u64::from(client.0))
+            && !self.send(net, Origin::Client(client, sequence, call.action), request)
         {
             out.push(client_codec::reply(
                 client,
@@ -120,7 +126,7 @@ impl Connections {
         clock_speed: u64,
         out: &mut Vec<Output>,
     ) {
-        let request = request::of_lock(self.rules, address_of(net.node), lock, clock_speed);
+        let request = Operation::of_lock(self.rules, lock, clock_speed);
         if !request.is_some_and(|it| self.send(net, Origin::Lock(*lock), it)) {
             return self
                 .finished
@@ -139,14 +145,17 @@ impl Connections {
 
     pub fn read_locally(&mut self, net: &mut Network, keys: Vec<Arc<[u8]>>) {
         for key in keys {
-            if let Some(request) = request::of_local_read(self.rules, address_of(net.node), &key) {
+            if let Some(request) = Operation::of_local_read(self.rules, &key) {
                 self.send(net, Origin::LocalRead(key), request);
             }
         }
     }
 
-    /// Sends `request`, or returns `false` if the server does not listen.
-    fn send(&mut self, net: &mut Network, origin: Origin, request: request::Request) -> bool {
+    /// Sends the next request of `operation`, or returns `false` if the server does not listen.
+    fn send(&mut self, net: &mut Network, origin: Origin, operation: Operation) -> bool {
+        let Some(request) = operation.request(self.rules, address_of(net.node)) else {
+            return false;
+        };
         let Some(socket) = self.connect(net, origin.client().map(|it| it.0), request.bytes.len())
         else {
             return false;
@@ -156,6 +165,7 @@ impl Connections {
         net.write(socket, request.bytes);
         self.waiting.push(Exchange {
             origin,
+            operation,
             commands: request.commands,
             socket,
             received: Vec::new(),
@@ -174,15 +184,7 @@ impl Connections {
             let idle = self.idle.iter().position(|it| it.0 == client);
             let id = match idle {
                 Some(index) => self.idle.remove(index).1,
-                None => {
-                    let address = net
-                        .listeners()
-                        .find(|it| Some(it.port()) == self.rules.port())?;
-                    let id = net.add(Socket::new(Family::of(address.ip()), Protocol::Tcp));
-                    // The socket's state shows a failure.
-                    let _ = net.connect(id, address);
-                    id
-                }
+                None => open(self.rules, net)?,
             };
             if net[id].state == State::Connected
                 && net[id].peek(1) == Err(EAGAIN)
@@ -197,7 +199,8 @@ impl Connections {
 
     /// Passes on the complete replies. Returns whether the server has something to react to.
     pub fn collect_replies(&mut self, net: &mut Network, out: &mut Vec<Output>) -> bool {
-        let mut has_news = false;
+        let mut has_news = self.consumers.collect(net, out, &mut self.observations);
+        let mut prepared = Vec::new();
         self.waiting.retain_mut(|exchange| {
             match net.read(exchange.socket, REPLY_MAX) {
                 Err(EAGAIN) => return true,
@@ -219,9 +222,13 @@ impl Connections {
                     .push((exchange.origin.client().map(|it| it.0), exchange.socket)),
                 _ => net.close(exchange.socket),
             }
+            if !exchange.operation.earlier.is_empty() {
+                prepared.push((exchange.origin.clone(), exchange.operation.clone(), reply));
+                return false;
+            }
             match (&exchange.origin, reply.as_ref()) {
                 (Origin::Client(client, sequence, action), reply) => answer(
-                    self.rules,
+                    (self.rules, exchange.operation.rules),
                     (client, sequence, action),
                     reply,
                     out,
@@ -248,12 +255,65 @@ impl Connections {
             }
             false
         });
+        for (origin, operation, reply) in prepared {
+            self.on_earlier_reply(net, origin, operation, reply, out);
+        }
         has_news
+    }
+
+    /// Continues `operation` after the reply to a `before` request, or refuses it.
+    fn on_earlier_reply(
+        &mut self,
+        net: &mut Network,
+        origin: Origin,
+        mut operation: Operation,
+        reply: Option<reply::Reply>,
+        out: &mut Vec<Output>,
+    ) {
+        let mut refusal = Refusal::Retry(None);
+        if let Some(reply) = reply {
+            self.observations.push(observations::exchange(
+                &format!("< {}", reply.status),
+                &reply.body,
+            ));
+            match meaning::prepare(self.rules, &mut operation, &reply) {
+                Ok(()) if self.send(net, origin.clone(), operation) => return,
+                Err(Meaning::Refused(cause)) => refusal = cause,
+                Err(Meaning::Unrecognised) => self.observations.push(observations::unrecognised(
+                    &format!(
+                        "(`before` fails, or its `save` or `value` finds nothing) {}",
+                        reply.status
+                    ),
+                    &reply.body,
+                )),
+                _ => {}
+            }
+        }
+        match origin {
+            Origin::Client(client, sequence, _) => out.push(client_codec::reply(
+                client,
+                &ClientReply::refused(Session(0), sequence, refusal),
+            )),
+            Origin::Lock(lock) => {
+                self.observations
+                    .push(Observation::LockReply(Some(TaskOutcome::Refused)));
+                self.finished.push((Task::Lock(lock), TaskOutcome::Refused));
+            }
+            Origin::LocalRead(_) => {}
+        }
     }
 }
 
+/// Starts a connection to the server, if that listens. The socket's state shows a failure.
+pub(super) fn open(rules: &ClientRules, net: &mut Network) -> Option<SocketId> {
+    let address = net.listeners().find(|it| Some(it.port()) == rules.port())?;
+    let id = net.add(Socket::new(Family::of(address.ip()), Protocol::Tcp));
+    let _ = net.connect(id, address);
+    Some(id)
+}
+
 fn local_value(rules: &ClientRules, key: &[u8], reply: &reply::Reply) -> Option<Observation> {
-    match meaning::of_local_read(rules, reply) {
+    match meaning::of(rules, rules.local_get.as_ref()?, &Action::Get, reply) {
         Meaning::Done(Return::Value(value)) => Some(Observation::LocalState(
             format!("key {}", key.escape_ascii()),
             value.map_or(String::new(), |value| value.escape_ascii().to_string()),
@@ -279,7 +339,7 @@ fn lock_note(lock: &LockRequest, text: &str) -> Output {
 
 /// Tells the client what `reply` means. A write with an unknown outcome gets no answer, and times out.
 fn answer(
-    rules: &ClientRules,
+    (rules, operation): (&ClientRules, &OperationRules),
     (client, sequence, action): (&Client, &u64, &Action),
     reply: Option<&reply::Reply>,
     out: &mut Vec<Output>,
@@ -291,7 +351,9 @@ fn answer(
             &reply.body,
         ));
     }
-    let meaning = reply.map_or(Meaning::Unknown, |reply| meaning::of(rules, action, reply));
+    let meaning = reply.map_or(Meaning::Unknown, |reply| {
+        meaning::of(rules, operation, action, reply)
+    });
     if let (Meaning::Unknown | Meaning::Unrecognised | Meaning::NoValue, Some(reply)) =
         (&meaning, reply)
     {

@@ -34,7 +34,8 @@ impl Frontend {
         rules: &'static ClientRules,
         replica: &Placeholders<'_>,
     ) -> Result<Self, RunnerError> {
-        let channel = LineChannel::new(*rules.protocol, replica.node, replica.setup.replicas);
+        let mut channel = LineChannel::new(*rules.protocol, replica.node, replica.setup.replicas);
+        channel.feeds = rules.feeds();
         Ok(match &rules.command {
             Some(command) => Self::Program {
                 channel,
@@ -92,6 +93,7 @@ impl Frontend {
                 channel.on_request(kernel, client, bytes)
             }
             Self::Server(_) | Self::Program { .. } => {
+                out.extend(super::consumers::refusal(client, bytes));
                 if let Some(Request::Call(_, sequence, ..)) = client_codec::request(bytes) {
                     out.push(client_codec::reply(
                         client,

@@ -5,9 +5,10 @@
 
 use serde_json::{Value, json};
 use synod_adapter::internal::Observation;
+use synod_adapter::internal::feed::{ConsumerReply, Feeds};
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::{Client, Node, Output};
-use synod_external::client_lines::{decode_reply, request_body};
+use synod_external::client_lines::{decode_reply, request_body_with};
 
 use super::integers;
 use super::observations::{self, SHOWN_CHARACTERS};
@@ -28,6 +29,7 @@ pub(crate) struct LineChannel {
     /// The program's standard input and output, once it has started.
     pub(super) pipes: Option<[PipeId; 2]>,
     is_maelstrom: bool,
+    pub feeds: Feeds,
     node: Node,
     replicas: u8,
     unfinished: Vec<u8>,
@@ -49,6 +51,7 @@ impl LineChannel {
         let is_maelstrom = protocol == WireProtocol::Maelstrom;
         Self {
             pipes: None,
+            feeds: Feeds::default(),
             is_maelstrom,
             node,
             replicas,
@@ -108,9 +111,17 @@ impl LineChannel {
     }
 
     pub fn on_request(&mut self, kernel: &mut Kernel, client: Client, bytes: &[u8]) {
-        if let Some(Request::Call(_, sequence, answered_below, call)) = client_codec::request(bytes)
+        if self.feeds.is_consumer(client) {
+            self.observations.push(observations::exchange("> ", bytes));
+            self.send(
+                kernel,
+                &client.to_string(),
+                &serde_json::from_slice(bytes).unwrap_or_default(),
+            );
+        } else if let Some(Request::Call(_, sequence, answered_below, call)) =
+            client_codec::request(bytes)
         {
-            let mut body = request_body(sequence, answered_below, &call);
+            let mut body = request_body_with(sequence, answered_below, &call, self.feeds);
             if self.is_maelstrom {
                 integers::encode(&mut body);
             }
@@ -163,6 +174,17 @@ impl LineChannel {
         }
         self.observations.push(observations::exchange("< ", line));
         let client = Client(index_after('c', destination)?);
+        if self.feeds.is_consumer(client) {
+            let text = body.to_string();
+            if serde_json::from_value::<ConsumerReply>(body).ok()?.kind == "error" {
+                out.push(note(&format!("(reply to {client})"), text.as_bytes()));
+            }
+            out.push(Output::Reply {
+                to: client,
+                bytes: text.as_bytes().into(),
+            });
+            return Some(());
+        }
         out.push(
             match decode_reply(&body, |name| self.replica_named(name)).ok()? {
                 Some(reply) => client_codec::reply(client, &reply),

@@ -7,7 +7,8 @@ use synod_adapter::server::{LockAction, TaskOutcome};
 use synod_adapter::{Action, Refusal, Return};
 
 use super::reply::Reply;
-use crate::server_file::{ClientRules, Encoding, OperationName, OperationRules, Pattern};
+use super::request::Operation;
+use crate::server_file::{ClientRules, Encoding, OperationRules, Pattern};
 
 /// The first character of a reply that reports success by default.
 const SUCCESS: [char; 4] = ['2', '+', ':', '$'];
@@ -24,23 +25,76 @@ pub(super) enum Meaning {
     NoValue,
 }
 
-pub(super) fn of(rules: &ClientRules, action: &Action, reply: &Reply) -> Meaning {
-    by_rules(rules, rules.of(OperationName::of(action)), action, reply)
-}
-
-pub(super) fn of_local_read(rules: &ClientRules, reply: &Reply) -> Meaning {
-    by_rules(rules, rules.local_get.as_ref(), &Action::Get, reply)
-}
-
-fn by_rules(
+/// Takes the reply to the next `before` request of `operation`.
+///
+/// # Errors
+/// Returns the reason why the operation ends without an effect.
+pub(super) fn prepare(
     rules: &ClientRules,
-    operation: Option<&OperationRules>,
+    operation: &mut Operation,
+    reply: &Reply,
+) -> Result<(), Meaning> {
+    let (step, text) = (
+        operation
+            .earlier
+            .split_off_first()
+            .ok_or(Meaning::Unrecognised)?,
+        reply.text(),
+    );
+    if is_known_error(rules, &text) {
+        return Err(Meaning::Unknown);
+    }
+    if step
+        .absent
+        .as_ref()
+        .map_or(text == "nil", |it| it.0.is_match(&text))
+    {
+        return Err(Meaning::Refused(Refusal::Never));
+    }
+    if !text.starts_with(SUCCESS) {
+        return Err(Meaning::Unrecognised);
+    }
+    let document = serde_json::from_slice(&reply.body)
+        .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&reply.body).trim_end()));
+    if let Some(pointer) = &step.value {
+        let found = scalar_at(&document, pointer)
+            .and_then(|it| decode(it.into(), step.encoding.unwrap_or(rules.encoding)));
+        if found.ok_or(Meaning::Unrecognised)? != operation.expected {
+            return Err(Meaning::Refused(Refusal::Never));
+        }
+    }
+    for (name, pointer) in &step.save {
+        operation.arguments.insert(
+            name,
+            scalar_at(&document, pointer).ok_or(Meaning::Unrecognised)?,
+        );
+    }
+    Ok(())
+}
+
+pub(super) fn is_known_error(rules: &ClientRules, text: &str) -> bool {
+    rules
+        .unknown
+        .iter()
+        .chain(&rules.retry)
+        .any(|it| it.0.is_match(text))
+}
+
+/// Returns the text of the string or number at `pointer`.
+pub(super) fn scalar_at(document: &Value, pointer: &str) -> Option<String> {
+    match document.pointer(pointer)? {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    }
+}
+
+pub(super) fn of(
+    rules: &ClientRules,
+    operation: &OperationRules,
     action: &Action,
     reply: &Reply,
 ) -> Meaning {
-    let Some(operation) = operation else {
-        return Meaning::Unrecognised;
-    };
     let text = reply.text();
     let matches = |pattern: Option<&Pattern>, default: bool| {
         pattern.map_or(default, |it| it.0.is_match(&text))
@@ -100,6 +154,10 @@ fn value_in(body: &[u8], pointer: Option<&String>, encoding: Encoding) -> Option
             .to_vec(),
         None => body.to_vec(),
     };
+    decode(bytes, encoding)
+}
+
+pub(super) fn decode(bytes: Vec<u8>, encoding: Encoding) -> Option<Vec<u8>> {
     match encoding {
         Encoding::Plain => Some(bytes),
         Encoding::Base64 => STANDARD.decode(bytes).ok(),

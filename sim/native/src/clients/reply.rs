@@ -26,7 +26,7 @@ impl Reply {
     }
 }
 
-enum Undecoded {
+pub(super) enum Undecoded {
     Incomplete,
     Malformed,
 }
@@ -91,41 +91,87 @@ fn complete<T, E>(parsed: Result<Status<T>, E>) -> Result<T, Undecoded> {
     }
 }
 
-fn http(bytes: &[u8], has_ended: bool) -> Result<Reply, Undecoded> {
-    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-    let mut response = httparse::Response::new(&mut headers);
-    let rest = &bytes[complete(response.parse(bytes))?..];
-    let header = |name: &str| {
-        let header = response
-            .headers
-            .iter()
-            .find(|it| it.name.eq_ignore_ascii_case(name))?;
-        Some(String::from_utf8_lossy(header.value).to_lowercase())
-    };
-    let code = response.code.ok_or(Undecoded::Malformed)?;
-    let body = match header("content-length") {
-        _ if matches!(code, 204 | 304) => Vec::new(),
-        _ if header("transfer-encoding").is_some_and(|it| it.contains("chunked")) => {
-            join_chunks(rest)?
-        }
-        Some(length) => rest
-            .get(..length.parse().map_err(|_| Undecoded::Malformed)?)
-            .ok_or(Undecoded::Incomplete)?
-            .to_vec(),
-        None if has_ended => rest.to_vec(),
-        None => return Err(Undecoded::Incomplete),
-    };
-    let keeps_connection =
-        response.version == Some(1) && header("connection").is_none_or(|it| it != "close");
+/// The way in which an HTTP body ends.
+#[derive(Clone, Copy)]
+enum Framing {
+    /// This many bytes are left.
+    Length(usize),
+    Chunks,
+    Close,
+}
+
+/// The head of an HTTP reply, and the progress of its body.
+#[derive(Clone)]
+pub(super) struct HttpHead {
+    pub status: String,
+    pub is_event_stream: bool,
+    pub keeps_connection: bool,
+    framing: Framing,
+}
+
+impl HttpHead {
+    /// Removes the head from the start of `bytes`.
+    pub fn take(bytes: &mut &[u8]) -> Result<Self, Undecoded> {
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut response = httparse::Response::new(&mut headers);
+        *bytes = &bytes[complete(response.parse(bytes))?..];
+        let header = |name: &str| {
+            let header = response
+                .headers
+                .iter()
+                .find(|it| it.name.eq_ignore_ascii_case(name))?;
+            Some(String::from_utf8_lossy(header.value).to_lowercase())
+        };
+        let code = response.code.ok_or(Undecoded::Malformed)?;
+        Ok(Self {
+            status: format!("{code} "),
+            is_event_stream: header("content-type")
+                .is_some_and(|it| it.starts_with("text/event-stream")),
+            keeps_connection: response.version == Some(1)
+                && header("connection").is_none_or(|it| it != "close"),
+            framing: match header("content-length") {
+                _ if matches!(code, 204 | 304) => Framing::Length(0),
+                _ if header("transfer-encoding").is_some_and(|it| it.contains("chunked")) => {
+                    Framing::Chunks
+                }
+                Some(length) => Framing::Length(length.parse().map_err(|_| Undecoded::Malformed)?),
+                None => Framing::Close,
+            },
+        })
+    }
+
+    /// Moves the next part of the body from `bytes` to `body`. Succeeds if the body is then complete.
+    pub fn take_body(
+        &mut self,
+        bytes: &mut &[u8],
+        body: &mut Vec<u8>,
+        has_ended: bool,
+    ) -> Result<(), Undecoded> {
+        let (length, is_complete) = match &mut self.framing {
+            Framing::Chunks => return take_chunks(bytes, body),
+            Framing::Close => (bytes.len(), has_ended),
+            Framing::Length(left) => {
+                let length = bytes.len().min(*left);
+                *left -= length;
+                (length, *left == 0)
+            }
+        };
+        body.extend(bytes.split_off(..length).unwrap_or_default());
+        is_complete.then_some(()).ok_or(Undecoded::Incomplete)
+    }
+}
+
+fn http(mut bytes: &[u8], has_ended: bool) -> Result<Reply, Undecoded> {
+    let (mut head, mut body) = (HttpHead::take(&mut bytes)?, Vec::new());
+    head.take_body(&mut bytes, &mut body, has_ended)?;
     Ok(Reply {
-        status: format!("{code} "),
+        status: head.status,
         body,
-        keeps_connection,
+        keeps_connection: head.keeps_connection,
     })
 }
 
-fn join_chunks(mut rest: &[u8]) -> Result<Vec<u8>, Undecoded> {
-    let mut body = Vec::new();
+fn take_chunks(rest: &mut &[u8], body: &mut Vec<u8>) -> Result<(), Undecoded> {
     loop {
         let (start, length) = complete(httparse::parse_chunk_size(rest))?;
         let (chunk, after) = rest[start..]
@@ -136,9 +182,9 @@ fn join_chunks(mut rest: &[u8]) -> Result<Vec<u8>, Undecoded> {
                 after,
                 &mut [httparse::EMPTY_HEADER; HEADERS_MAX],
             ))
-            .map(|_| body);
+            .map(drop);
         }
+        *rest = after.get("\r\n".len()..).ok_or(Undecoded::Incomplete)?;
         body.extend_from_slice(chunk);
-        rest = after.get("\r\n".len()..).ok_or(Undecoded::Incomplete)?;
     }
 }

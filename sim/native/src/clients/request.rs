@@ -1,5 +1,6 @@
 //! Encodes an operation as a RESP command or an HTTP request.
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use base64::Engine;
@@ -7,10 +8,12 @@ use base64::engine::general_purpose::STANDARD;
 use synod_adapter::server::LockRequest;
 use synod_adapter::{Action, Call};
 
-use crate::kernel::memory::MILLISECOND;
+use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::server_file::placeholders::fill;
 use crate::server_file::words;
-use crate::server_file::{ClientRules, Encoding, OperationName, OperationRules, WireProtocol};
+use crate::server_file::{
+    ClientRules, EarlierRequest, Encoding, OperationRules, Template, WireProtocol,
+};
 
 pub(super) struct Request {
     pub bytes: Vec<u8>,
@@ -18,79 +21,113 @@ pub(super) struct Request {
     pub commands: usize,
 }
 
-fn text(rules: &ClientRules, bytes: &[u8]) -> String {
+/// The values of a request's placeholders.
+pub(super) type Arguments = BTreeMap<&'static str, String>;
+
+pub(super) fn text(rules: &ClientRules, bytes: &[u8]) -> String {
     match rules.encoding {
         Encoding::Plain => String::from_utf8_lossy(bytes).into_owned(),
         Encoding::Base64 => STANDARD.encode(bytes),
     }
 }
 
-/// Returns the request for the server at `host`, or `None` if that lacks the operation. `turn` selects
-/// among the alternatives.
-pub(super) fn of_call(
-    rules: &ClientRules,
-    host: Ipv4Addr,
-    call: &Call,
+/// An operation with its arguments, and the progress of its `before` requests.
+#[derive(Clone)]
+pub(super) struct Operation {
+    pub rules: &'static OperationRules,
+    pub arguments: Arguments,
+    /// The `value` that a `before` request must find.
+    pub expected: Vec<u8>,
+    /// The `before` requests that have yet to succeed.
+    pub earlier: &'static [EarlierRequest],
+    /// Selects among the alternatives.
     turn: u64,
-) -> Option<Request> {
-    let argument = |name: &str| match (name, &call.action) {
-        ("value", Action::Put(it) | Action::Append(it) | Action::Cas { new: it, .. })
-        | (
-            "expected",
-            Action::Cas {
-                expected: Some(it), ..
-            },
-        ) => text(rules, it),
-        _ => text(rules, &call.key),
-    };
-    encode(
-        rules,
-        host,
-        rules.of(OperationName::of(&call.action))?,
-        turn,
-        &argument,
-    )
 }
 
-pub(super) fn of_local_read(rules: &ClientRules, host: Ipv4Addr, key: &[u8]) -> Option<Request> {
-    encode(rules, host, rules.local_get.as_ref()?, 0, &|_| {
-        text(rules, key)
-    })
+impl Operation {
+    pub fn new(rules: &'static OperationRules, arguments: Arguments, turn: u64) -> Self {
+        Self {
+            rules,
+            arguments,
+            expected: Vec::new(),
+            earlier: &rules.before,
+            turn,
+        }
+    }
+
+    /// Returns `None` if the server lacks the operation.
+    pub fn of_call(rules: &'static ClientRules, call: &Call, turn: u64) -> Option<Self> {
+        let (value, expected): (&[u8], &[u8]) = match &call.action {
+            Action::Put(value) | Action::Append(value) => (value, &[]),
+            Action::Cas { expected, new } => (new, expected.as_deref().unwrap_or_default()),
+            Action::Get | Action::Delete => (&[], &[]),
+        };
+        let arguments = [
+            ("key", &call.key[..]),
+            ("value", value),
+            ("expected", expected),
+        ]
+        .map(|(name, bytes)| (name, text(rules, bytes)));
+        Some(Self {
+            expected: expected.into(),
+            ..Self::new(rules.of_call(call)?, arguments.into(), turn)
+        })
+    }
+
+    pub fn of_local_read(rules: &'static ClientRules, key: &[u8]) -> Option<Self> {
+        Some(Self::new(
+            rules.local_get.as_ref()?,
+            [("key", text(rules, key))].into(),
+            0,
+        ))
+    }
+
+    /// Like [`Self::of_call`], for a server whose clocks have `clock_speed`.
+    pub fn of_lock(
+        rules: &'static ClientRules,
+        request: &LockRequest,
+        clock_speed: u64,
+    ) -> Option<Self> {
+        let ttl = |unit| (request.ttl.0 * clock_speed).div_ceil(unit).to_string();
+        let arguments = [
+            ("key", text(rules, request.key().as_bytes())),
+            ("value", text(rules, request.value().as_bytes())),
+            ("ttl-ms", ttl(MILLISECOND)),
+            ("ttl-s", ttl(SECOND)),
+        ];
+        let turn = u64::from(request.lock.0) + u64::from(request.owner);
+        Some(Self {
+            expected: request.value().into(),
+            ..Self::new(
+                rules.lock.as_ref()?.of(request.action)?,
+                arguments.into(),
+                turn,
+            )
+        })
+    }
+
+    /// Returns the next request for the server at `host`.
+    pub fn request(&self, client: &ClientRules, host: Ipv4Addr) -> Option<Request> {
+        let index = (self.turn as usize % (self.rules.alternatives.len() + 1)).checked_sub(1);
+        let (request, body) = match self.earlier.first() {
+            Some(step) => (&step.request, &step.body),
+            None => (
+                index.map_or(&self.rules.request, |it| &self.rules.alternatives[it]),
+                &self.rules.body,
+            ),
+        };
+        encode(client, host, request, body.as_ref(), &self.arguments)
+    }
 }
 
-/// Like [`of_call`], for a server whose clocks have `clock_speed`.
-pub(super) fn of_lock(
+pub(super) fn encode(
     rules: &ClientRules,
     host: Ipv4Addr,
-    request: &LockRequest,
-    clock_speed: u64,
+    request: &str,
+    body: Option<&Template>,
+    arguments: &Arguments,
 ) -> Option<Request> {
-    let argument = |name: &str| match name {
-        "key" => text(rules, request.key().as_bytes()),
-        "value" => text(rules, request.value().as_bytes()),
-        _ => (request.ttl.0 * clock_speed)
-            .div_ceil(MILLISECOND)
-            .to_string(),
-    };
-    let turn = u64::from(request.lock.0) + u64::from(request.owner);
-    encode(
-        rules,
-        host,
-        rules.lock.as_ref()?.of(request.action)?,
-        turn,
-        &argument,
-    )
-}
-
-fn encode(
-    rules: &ClientRules,
-    host: Ipv4Addr,
-    operation: &OperationRules,
-    turn: u64,
-    argument: &dyn Fn(&str) -> String,
-) -> Option<Request> {
-    let index = (turn as usize % (operation.alternatives.len() + 1)).checked_sub(1);
-    let request = index.map_or(&operation.request, |it| &operation.alternatives[it]);
+    let argument = |name: &str| arguments.get(name).cloned().unwrap_or_default();
     if *rules.protocol == WireProtocol::Resp {
         let command = |words: &[String]| {
             let strings = words
@@ -105,7 +142,7 @@ fn encode(
             commands: commands.len(),
         });
     }
-    let template = operation.body.as_deref().map_or("", String::as_str);
+    let template = body.map_or("", |it| it.as_str());
     let is_json = fill(template, |_| String::new())
         .trim_start()
         .starts_with(['{', '[', '"']);

@@ -263,3 +263,46 @@ fn the_last_reply_of_a_pipeline_counts() {
         refused(Refusal::Retry(None))
     );
 }
+
+#[test]
+fn a_request_uses_the_values_of_an_earlier_reply() {
+    let rules = "protocol = 'http'\nport = 80\ncas.request = 'PUT /{key}/{value}?if={version}'
+        cas.before = [{ request = 'GET /{key}', absent = '^404', value = '/v', save.version = '/n' }]";
+    let parsed: &ClientRules = Box::leak(Box::new(toml::from_str(rules).unwrap()));
+    let call = Call {
+        key: b"k"[..].into(),
+        action: cas(),
+    };
+    let mut operation = request::Operation::of_call(parsed, &call, 0).unwrap();
+    let found = reply::decode(
+        WireProtocol::Http,
+        b"HTTP/1.0 200 OK\n\n{\"v\":\"0\",\"n\":7}",
+        1,
+        true,
+    );
+    assert_eq!(
+        meaning::prepare(parsed, &mut operation, &found.unwrap()),
+        Ok(())
+    );
+    assert!(
+        operation
+            .request(parsed, [0; 4].into())
+            .unwrap()
+            .bytes
+            .starts_with(b"PUT /k/1?if=7 ")
+    );
+
+    for (reply, refusal, unrecognised) in [
+        ("200 OK\n\n{\"v\":\"5\",\"n\":7}", Refusal::Never, 0),
+        ("404 No\n\n", Refusal::Never, 0),
+        ("200 OK\n\n{\"v\":\"0\"}", Refusal::Retry(None), 1),
+        ("2", Refusal::Retry(None), 0),
+    ] {
+        let (_, answer, lines) = exchange(rules, cas(), &format!("HTTP/1.0 {reply}"));
+        assert_eq!(
+            (answer, lines.len()),
+            (refused(refusal), unrecognised),
+            "{reply}"
+        );
+    }
+}

@@ -25,7 +25,7 @@ use synod_adapter::Node;
 pub(crate) use self::address::address_of;
 use self::address::{Family, belongs_to};
 use self::sessions::{HalfOpen, Session};
-use self::socket::{Protocol, Socket, State, WINDOW};
+use self::socket::{Protocol, Socket, State};
 use super::call::require;
 use super::table::{Id, Table};
 
@@ -243,6 +243,18 @@ impl Network {
         Ok(())
     }
 
+    /// Sets the receive window of a new connection within this machine.
+    pub fn set_window(&mut self, id: SocketId, bytes: usize) {
+        let ends = (self[id].remote, Some(self[id].local));
+        if let Some(peer) = self
+            .sockets
+            .find(|it| it.has_connection() && (Some(it.local), it.remote) == ends)
+        {
+            self[id].window = bytes;
+            self[peer].credit = bytes;
+        }
+    }
+
     /// Sends `bytes`, for which the stream must have [room](Socket::room).
     pub fn write(&mut self, id: SocketId, bytes: Vec<u8>) {
         if !bytes.is_empty() && self[id].has_connection() {
@@ -257,7 +269,7 @@ impl Network {
         let bytes = socket.peek(limit)?;
         socket.bytes.drain(..bytes.len());
         socket.consumed += bytes.len();
-        if socket.consumed >= WINDOW / 4 && socket.has_connection() {
+        if socket.consumed >= socket.window / 4 && socket.has_connection() {
             let consumed = std::mem::take(&mut socket.consumed);
             self.send(id, Payload::Window(consumed as u32));
         }

@@ -17,6 +17,7 @@ kinds! {
     "reads": ValueKind::Table(&READS), action(&[]) => {
         class: None,
         traits: &[Instantaneous],
+        is_supported: |subject| !subject.declared_platform().lacks_store,
         describe: describe,
         start: |fault, host| start(fault, host, Traffic::Reads),
         simpler: simpler,

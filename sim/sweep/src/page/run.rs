@@ -84,7 +84,7 @@ pub(crate) fn of_typed_run(
         message: record.message.as_deref().map(untagged),
         figures: figures(record, end),
         end,
-        violation: failed.then(|| stuck.unwrap_or(end)),
+        violation: failed.then(|| stuck.or_else(|| named_event(seen, involved)).unwrap_or(end)),
         spans: spans_of(rows, &|row| seen.fault(row).cloned(), end),
         aspects: STATE_FIELDS.map(str::to_owned).to_vec(),
         waits: waits(record, history.as_ref(), &operations),
@@ -115,6 +115,21 @@ pub(crate) fn of_typed_run(
         note_non_linearizable(&mut page, history, why);
     }
     page
+}
+
+/// Returns the first event that the failure cites as `(#N)`, such as a wrong delivery or a lost message's write.
+fn named_event(seen: &SpacetimeRecorder, involved: &Involved) -> Option<EventPosition> {
+    let cited = |text: &String| {
+        text.strip_suffix(')')?
+            .rsplit_once("` (#")?
+            .1
+            .parse::<u64>()
+            .ok()
+    };
+    let number = involved.texts.iter().find_map(cited)?;
+    seen.rows()
+        .find(|row| row.stamp.number == number)
+        .map(|row| at(row.stamp))
 }
 
 /// Parses the history that a run recorded. Returns `None` if it is malformed.

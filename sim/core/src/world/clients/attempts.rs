@@ -102,7 +102,10 @@ impl Clients {
         let state = &mut self.each[usize::from(client)];
         let request = &mut state.requests[index];
         request.attempts += 1;
-        if is_first && !self.dialect.offers(&request.call.action) {
+        if is_first
+            && !self.producers.takes_all_writes
+            && !self.dialect.offers(&request.call.action)
+        {
             ctx.count_milestone(Milestone::DefiniteRefusal);
             return Some(Outcome::Fail);
         }
@@ -193,6 +196,8 @@ impl Clients {
             return self.weak_reads.on_invoked(state.number, request, mode);
         }
         self.invoked += 1;
+        self.producers
+            .on_invoked(&request.call, request.since.number);
         self.service.on_invoke(ctx.now);
         ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());
         ctx.emit(&Event::Invoked {

@@ -16,6 +16,8 @@ pub(crate) struct ClientChecks {
     planned_clients: u16,
     /// The requests of the current round that have ended.
     pub finished: Vec<Finished>,
+    /// Whether the drain of the current round has succeeded. It counts as one request.
+    pub is_drained: bool,
 }
 
 impl ClientChecks {
@@ -23,6 +25,7 @@ impl ClientChecks {
         Self {
             planned_clients,
             finished: Vec::new(),
+            is_drained: false,
         }
     }
 
@@ -48,12 +51,12 @@ impl ClientChecks {
 
     /// Returns the number of requests of this round that succeeded.
     pub fn succeeded(&self) -> usize {
-        self.finished.iter().filter(|it| is_success(it)).count()
+        self.finished.iter().filter(|it| is_success(it)).count() + usize::from(self.is_drained)
     }
 
     /// Returns the number of requests of this round that timed out or were refused.
     pub fn unsuccessful(&self) -> usize {
-        self.finished.len() - self.succeeded()
+        self.finished.iter().filter(|it| !is_success(it)).count()
     }
 
     /// Starts a round in which each active client writes once. Returns the number of open writes.
@@ -64,7 +67,7 @@ impl ClientChecks {
         clients: &mut Clients,
         timeout: Span,
     ) -> usize {
-        self.finished.clear();
+        *self = self.for_audit();
         for client in clients.workers() {
             clients.submit_write(ctx, network, client, timeout);
         }
@@ -79,7 +82,7 @@ impl ClientChecks {
         clients: &mut Clients,
         timeout: Span,
     ) -> usize {
-        self.finished.clear();
+        *self = self.for_audit();
         let keys = clients.audit_keys();
         for key in &keys {
             let read =
@@ -97,7 +100,7 @@ impl ClientChecks {
         clients: &mut Clients,
         timeout: Span,
     ) {
-        self.finished.clear();
+        *self = self.for_audit();
         clients.submit_write(ctx, network, self.audit_reader(), timeout);
     }
 
@@ -121,7 +124,7 @@ impl ClientChecks {
                     );
                     clients.submit(ctx, network, read);
                 }
-                Purpose::Workload | Purpose::Script(_) | Purpose::Value => {}
+                Purpose::Workload | Purpose::Script(_) | Purpose::Marker(_) | Purpose::Value => {}
             }
         }
     }

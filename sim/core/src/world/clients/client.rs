@@ -33,6 +33,8 @@ pub(crate) enum Purpose {
     Progress,
     /// A read of an audit.
     Audit,
+    /// A write that marks the end of a feed for a drain.
+    Marker(synod_adapter::internal::feed::Feed),
 }
 
 /// The reaction of a client to a refusal that proves that the request had no effect.

@@ -66,6 +66,9 @@ impl Clients {
         if is_in_history {
             self.record_return(ctx, client, &request, &outcome);
         }
+        if outcome == Outcome::Fail {
+            self.producers.on_refused(ctx, &request.call);
+        }
         let state = &mut self.each[usize::from(client)];
         if is_in_history && outcome == Outcome::Unknown {
             // The operation may still take effect, so its history process is never reused.

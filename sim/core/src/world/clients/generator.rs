@@ -97,6 +97,11 @@ impl Clients {
         client: u16,
         burst: BurstShare,
     ) -> Option<Request> {
+        if self.producers.takes_all_writes
+            && (self.is_quiesced || burst.traffic == Some(Traffic::Reads))
+        {
+            return None;
+        }
         let number = self.each[usize::from(client)].next_of_workload();
         let label = |topic| StreamKey::of(topic, client);
         let choices = &mut *ctx.choices;
@@ -132,8 +137,26 @@ impl Clients {
         let process = self.process(client);
         self.values += 1;
         let last_seen = self.each[usize::from(client)].seen[drawn.key].as_ref();
-        let call = match (&mut self.own, drawn.kind) {
-            (Some(own), Kind::Get) => own.draw(OperationKind::Read, Client(client), choices),
+        let is_divertible =
+            self.producers.takes_all_writes || drawn.kind != Kind::Get && preloaded.is_none();
+        // Other decisions use only the high bits of these numbers.
+        let feed = self
+            .producers
+            .choose((second & 0xffff) as usize)
+            .filter(|_| is_divertible);
+        let call = match (&mut self.own, feed) {
+            (_, Some(feed)) => {
+                drawn.kind = Kind::Put;
+                let mut put = self.keys.call(drawn, process, self.values, None).action;
+                self.variations.apply(&mut put, None, client, choices);
+                if let Some(Traffic::Writes(bytes)) = burst.traffic {
+                    self.variations.pad(&mut put, bytes as usize);
+                }
+                self.producers.call(feed, put, (audit & 0xffff) as usize)
+            }
+            (Some(own), _) if drawn.kind == Kind::Get => {
+                own.draw(OperationKind::Read, Client(client), choices)
+            }
             (Some(own), _) => own.draw(OperationKind::Write, Client(client), choices),
             (None, _) => {
                 let mut call = self.keys.call(original, process, self.values, last_seen);

@@ -88,6 +88,7 @@ impl Clients {
             return (Acknowledgement::Ineligible, None);
         };
         request.sent = Some(Outcome::Ok { result, place });
+        self.producers.on_acknowledged(&request.call);
         if request.purpose == Purpose::Audit {
             return (Acknowledgement::Ineligible, None);
         }
@@ -236,8 +237,9 @@ impl Clients {
         match (&past.heard, result) {
             (None, _) => {
                 past.heard = Some(result.clone());
+                self.producers.on_acknowledged(&past.call);
                 // Without a back-off, the writes that replace it would overload a slow, correct engine.
-                if past.purpose == Purpose::Progress {
+                if matches!(past.purpose, Purpose::Progress | Purpose::Marker(_)) {
                     state.timeout_doublings = (state.timeout_doublings + 1).min(MAX_DOUBLINGS);
                 }
                 ctx.emit(&Event::Learned {

@@ -16,6 +16,7 @@ use synod_scenario::fault::ReleaseEvent;
 
 use super::DynCluster;
 use crate::watchdog;
+use crate::world::consumers;
 use crate::world::counters::{Effect, Milestone};
 use crate::world::digest::DigestTag;
 use crate::world::faults::divergence;
@@ -36,7 +37,7 @@ enum Interruption {
 
 impl DynCluster<'_> {
     /// Passes `input` to the process of `node`, if there is one, and executes its outputs.
-    pub(super) fn step(&mut self, node: Node, input: Input<'_>) {
+    pub fn step(&mut self, node: Node, input: Input<'_>) {
         if self.machines[node].process.is_none() {
             return;
         }
@@ -282,6 +283,9 @@ impl DynCluster<'_> {
             }
             match output {
                 Output::Send { to, bytes } => self.outbox().send_message(node, to, bytes),
+                Output::Reply { to, bytes } if self.config.platform.feeds.is_consumer(to) => {
+                    consumers::on_reply(self, node, to, &bytes)
+                }
                 Output::Reply { to, bytes } => {
                     let has_error = &mut self.machines[node].has_error_since_ack;
                     *has_error = *has_error && !is_write_ack(&self.config, &bytes);

@@ -19,6 +19,14 @@ impl AuditRound {
         Self { requests, end }
     }
 
+    /// Starts a read of every key, and a drain of every feed.
+    pub fn read_everything(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
+        Self {
+            requests: sim.start_full_read(timeout),
+            end: sim.cluster.ctx.now + timeout,
+        }
+    }
+
     /// Starts one write.
     pub fn write_once(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
         sim.start_audit_write(timeout);
@@ -41,7 +49,8 @@ impl AuditRound {
                 let mut quorum: Vec<Node> = sim.cluster.config.replicas().collect();
                 quorum.retain(|node| !sim.cluster.machines[*node].banished);
                 let committed = sim.cluster.instrumentation.committed;
-                let lagging = sim.cluster.inspector().describe_lagging(&quorum, committed);
+                let mut lagging = sim.cluster.inspector().describe_lagging(&quorum, committed);
+                lagging.extend(sim.cluster.consumers.drain_symptom.clone());
                 return QuorumReadResult::TooFew(lagging);
             }
             if !sim.has_events_left() {

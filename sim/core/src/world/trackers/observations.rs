@@ -52,6 +52,7 @@ impl Trackers {
                     .insert(node, value)
             }
             Observation::Exchange(_)
+            | Observation::NoEvents(_)
             | Observation::LockReply(_)
             | Observation::CommandEnded(..) => {}
         }

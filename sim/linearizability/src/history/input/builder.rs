@@ -170,6 +170,9 @@ impl HistoryBuilder {
                 .iter()
                 .filter(|operation| is_answer(operation.outcome))
                 .count();
+        let has_crashed_drain = drains
+            .iter()
+            .any(|at| history.operations[*at].outcome == Outcome::Unknown);
         if !drains.is_empty() {
             let indices = drain::expand(&mut history, &drains);
             for (index, _) in &mut ambiguous {
@@ -207,6 +210,7 @@ impl HistoryBuilder {
         history.values.seal();
         history.operations.shrink_to_fit();
         let mut loaded = LoadedHistory {
+            has_crashed_drain,
             history,
             data_type: self.data_type,
             conventions,

@@ -29,6 +29,8 @@ pub struct LoadedHistory {
     /// How many operations succeeded, or were a cas that failed without an error. A history without
     /// any has no observation to check.
     pub answered: usize,
+    /// Whether a drain has an unknown outcome, and so may have taken any values.
+    pub has_crashed_drain: bool,
     pub(super) ambiguous: Vec<(usize, Interpretation)>,
 }
 

@@ -48,6 +48,8 @@ pub(crate) struct Socket {
     pub datagrams: VecDeque<(SocketAddr, SocketAddr, Datagram)>,
     /// The bytes that may be sent before the peer opens its window again.
     pub credit: usize,
+    /// The most unread bytes that the peer may send.
+    pub window: usize,
     /// The bytes that were read since this socket last opened its window.
     pub consumed: usize,
     pub peer_has_finished: bool,
@@ -77,6 +79,7 @@ impl Socket {
             bytes: VecDeque::new(),
             datagrams: VecDeque::new(),
             credit: WINDOW,
+            window: WINDOW,
             consumed: 0,
             peer_has_finished: false,
             is_read_shut: false,

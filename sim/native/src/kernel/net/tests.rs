@@ -2,6 +2,7 @@
 
 use nix::errno::Errno;
 
+use super::socket::WINDOW;
 use super::*;
 use crate::kernel::memory::SECOND;
 

@@ -1,7 +1,12 @@
 //! Checks the `[client]` table of a server file.
 
-use super::Validator;
-use crate::server_file::{LockRules, OperationName, OperationRules, Template, WireProtocol, words};
+use super::{Validator, is_identifier};
+use crate::server_file::{
+    ConsumerRules, LockRules, OperationName, OperationRules, Placed, Template, WireProtocol, words,
+};
+
+/// Pairs of placeholders of which a request needs only one.
+const EQUIVALENTS: [(&str, &str); 2] = [("ttl-ms", "ttl-s"), ("position", "after")];
 
 impl Validator<'_> {
     fn check_lock(&mut self, lock: &LockRules) {
@@ -11,7 +16,7 @@ impl Validator<'_> {
             ("release", lock.release.as_ref(), &["key", "value"]),
         ] {
             if let Some(rules) = rules {
-                self.check_requests(name, rules, &["key", "value", "ttl-ms"], required);
+                self.check_requests(name, rules, &["key", "value", "ttl-ms", "ttl-s"], required);
                 self.check_replies(name, rules);
             }
         }
@@ -48,13 +53,14 @@ impl Validator<'_> {
             let has_basics =
                 names.contains(&OperationName::Get) && names.contains(&OperationName::Put);
             self.require(
-                has_basics,
+                has_basics || client.lacks_store(),
                 names.place(),
                 "`get` and `put` are required",
                 "add them",
             );
         }
         client.lock.iter().for_each(|it| self.check_lock(it));
+        self.check_feeds();
         let arguments = ["key", "value", "expected"];
         for (name, rules, count) in [
             ("get", client.get.as_ref(), 1),
@@ -69,7 +75,7 @@ impl Validator<'_> {
                 name,
                 rules.is_some(),
                 !uses_lines,
-                matches!(name, "get" | "put"),
+                matches!(name, "get" | "put") && !client.lacks_store(),
             );
             if let Some(rules) = rules {
                 self.check_requests(name, rules, &arguments[..count], &arguments[..count]);
@@ -98,6 +104,99 @@ impl Validator<'_> {
         }
     }
 
+    fn check_feeds(&mut self) {
+        use OperationName::{Ack, Dequeue, Enqueue, Fetch, Produce};
+        let client = &self.file.client;
+        let (is_http, place) = (
+            *client.protocol == WireProtocol::Http,
+            client.protocol.place(),
+        );
+        let log = [(Produce, "produce"), (Fetch, "fetch")];
+        let queue = [(Enqueue, "enqueue"), (Dequeue, "dequeue"), (Ack, "ack")];
+        for (feed, operations) in [("log", &log[..]), ("queue", &queue)] {
+            let is_declared = operations.iter().any(|it| client.has(it.0));
+            for (operation, name) in operations {
+                self.require(
+                    client.has(*operation) || !is_declared,
+                    place.clone(),
+                    &format!("the {feed} lacks `{name}`"),
+                    "add that operation to [client]",
+                );
+            }
+        }
+        let is_plain = client.model.is_none() && *client.protocol != WireProtocol::Maelstrom;
+        self.require(
+            is_plain || client.feeds().is_empty(),
+            place,
+            "a watch, a log or a queue needs `http`, or `lines` without a `model`",
+            "use a second server file",
+        );
+        for (name, rules, argument) in [
+            ("produce", &client.produce, "value"),
+            ("enqueue", &client.enqueue, "value"),
+            ("ack", &client.ack, "receipt"),
+        ] {
+            self.check_presence(name, rules.is_some(), is_http, false);
+            if let Some(rules) = rules {
+                self.check_requests(name, rules, &[argument], &[argument]);
+                self.check_replies(name, rules);
+            }
+        }
+        let arguments = ["position", "after", "prefix", "prefix-end"];
+        for (name, rules, count) in [
+            ("watch", &client.watch, 4),
+            ("fetch", &client.fetch, 2),
+            ("dequeue", &client.dequeue, 0),
+        ] {
+            self.check_presence(name, rules.is_some(), is_http, false);
+            if let Some(rules) = rules {
+                self.check_consumer(name, rules, &arguments[..count]);
+            }
+        }
+    }
+
+    fn check_consumer(&mut self, name: &str, rules: &ConsumerRules, known: &[&str]) {
+        let used = self.check_request(&rules.request, rules.body.as_ref(), known);
+        self.check_arguments(name, &rules.request, &used, &known[..known.len().min(1)]);
+        for (key, pointer, applies) in [
+            ("position", &rules.position, name != "dequeue"),
+            ("key", &rules.key, name == "watch"),
+            ("receipt", &rules.receipt, name == "dequeue"),
+        ] {
+            match pointer {
+                Some(pointer) => {
+                    self.require(
+                        applies,
+                        pointer.place(),
+                        &format!("`{key}` does not apply to `{name}`"),
+                        "remove it",
+                    );
+                    self.check_pointer(pointer);
+                }
+                None => self.require(
+                    !applies,
+                    rules.request.place(),
+                    &format!("`{name}` needs the key `{key}`"),
+                    &format!("add its JSON pointer in an event, such as {key} = \"/{key}\""),
+                ),
+            }
+        }
+        rules
+            .events
+            .iter()
+            .chain([&rules.value])
+            .for_each(|it| self.check_pointer(it));
+    }
+
+    fn check_pointer(&mut self, pointer: &Placed<String>) {
+        self.require(
+            pointer.is_empty() || pointer.starts_with('/'),
+            pointer.place(),
+            "invalid JSON pointer",
+            "write a path such as \"/items/0/value\"",
+        );
+    }
+
     fn check_requests(
         &mut self,
         name: &str,
@@ -105,31 +204,78 @@ impl Validator<'_> {
         known: &[&str],
         required: &[&str],
     ) {
+        let (mut known, mut earlier) = (known.to_vec(), Vec::new());
+        for step in &rules.before {
+            self.require(
+                name != "ack",
+                step.request.place(),
+                "`before` does not apply to `ack`",
+                "remove it",
+            );
+            earlier.extend(self.check_request(&step.request, step.body.as_ref(), &known));
+            for (saved, pointer) in &step.save {
+                let is_free = is_identifier(saved) && !known.contains(&saved.as_str());
+                self.require(
+                    is_free,
+                    pointer.place(),
+                    &format!("`{saved}` cannot name a new placeholder"),
+                    "choose an unused name of a-z, 0-9, `-` and `_`",
+                );
+                self.check_pointer(pointer);
+                known.push(saved);
+            }
+            if let Some(pointer) = &step.value {
+                self.require(
+                    matches!(name, "cas" | "renew" | "release"),
+                    pointer.place(),
+                    &format!("`value` does not apply before `{name}`"),
+                    "remove it",
+                );
+                self.check_pointer(pointer);
+                earlier.push(if name == "cas" { "expected" } else { "value" }.to_owned());
+            }
+        }
         for request in [&rules.request].into_iter().chain(&rules.alternatives) {
-            self.check_request(name, (request, rules.body.as_ref()), known, required);
+            let used = [
+                self.check_request(request, rules.body.as_ref(), &known),
+                earlier.clone(),
+            ]
+            .concat();
+            self.check_arguments(name, request, &used, required);
         }
     }
 
-    fn check_request(
+    fn check_arguments(
         &mut self,
         name: &str,
-        (request, body): (&Template, Option<&Template>),
-        known: &[&str],
+        request: &Template,
+        used: &[String],
         required: &[&str],
     ) {
+        for argument in required {
+            let is_sent = used
+                .iter()
+                .any(|it| it == argument || EQUIVALENTS.contains(&(argument, it)));
+            self.require(
+                is_sent,
+                request.place(),
+                &format!("`{name}` does not send its {{{argument}}}"),
+                "add the placeholder to the request",
+            );
+        }
+    }
+
+    /// Returns the placeholders that the request has.
+    fn check_request(
+        &mut self,
+        request: &Template,
+        body: Option<&Template>,
+        known: &[&str],
+    ) -> Vec<String> {
         let parts = [request].into_iter().chain(body);
         let used = Vec::from_iter(
             parts.flat_map(|it: &Template| self.check_placeholders(it, it.place(), known)),
         );
-        for argument in required {
-            let title = format!("`{name}` does not send its {{{argument}}}");
-            self.require(
-                used.iter().any(|it| it == argument),
-                request.place(),
-                &title,
-                "add the placeholder to the request",
-            );
-        }
         if *self.file.client.protocol == WireProtocol::Http {
             let is_valid = matches!(Vec::from_iter(request.split(' '))[..], [_, path] if path.starts_with('/'));
             self.require(
@@ -153,6 +299,7 @@ impl Validator<'_> {
                 "remove `body`",
             );
         }
+        used
     }
 
     fn check_replies(&mut self, name: &str, rules: &OperationRules) {
@@ -191,12 +338,7 @@ impl Validator<'_> {
                 &format!("`value` does not apply to `{name}`"),
                 "remove it",
             );
-            self.require(
-                pointer.is_empty() || pointer.starts_with('/'),
-                pointer.place(),
-                "invalid JSON pointer",
-                "write a path such as \"/items/0/value\"",
-            );
+            self.check_pointer(pointer);
         }
     }
 }

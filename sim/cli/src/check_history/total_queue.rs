@@ -1,0 +1,146 @@
+//! `check-history --model total-queue`: checks the history of an at-least-once queue.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use synod_check::internal::MessageCounts;
+use synod_linearizability::history::input::{DataType, Nil, ReadOptions};
+use synod_linearizability::history::recorded::{
+    Invocation, Outcome, RecordedHistory, RecordedOperation,
+};
+use synod_linearizability::history::values::{ABSENT, ValueId};
+
+use super::{CheckHistoryArgs, FormatArg, text};
+use crate::{exit, history_source, terminal};
+
+pub(super) const NAME: &str = "total-queue";
+/// The most values of one kind that the text lists.
+const SHOWN_MAX: usize = 10;
+
+type Measure = fn(&MessageCounts) -> u32;
+
+const TOTALS: [(&str, Measure); 5] = [
+    ("sent", |it| it.sent),
+    ("confirmed", |it| it.confirmed),
+    ("delivered", |it| it.delivered),
+    ("recovered", MessageCounts::recovered),
+    ("duplicated", MessageCounts::duplicated),
+];
+const VIOLATIONS: [(&str, Measure); 2] = [
+    ("lost", MessageCounts::lost),
+    ("unexpected", MessageCounts::unexpected),
+];
+
+/// Returns the counts of each value on each key, with its first line.
+fn count(history: &RecordedHistory) -> BTreeMap<(u32, ValueId), (MessageCounts, u32)> {
+    let mut messages = BTreeMap::new();
+    for operation in &history.operations {
+        let (value, is_enqueue) = match (operation.asked, operation.outcome) {
+            (Invocation::Enqueue(value), _) => (value, true),
+            (_, Outcome::Ok(value)) if value != ABSENT => (value, false),
+            _ => continue,
+        };
+        let line = operation.lines[usize::from(!is_enqueue)];
+        let (counts, _) = messages
+            .entry((operation.key, value))
+            .or_insert((MessageCounts::default(), line));
+        counts.sent += u32::from(is_enqueue);
+        counts.confirmed += u32::from(is_enqueue && matches!(operation.outcome, Outcome::Ok(_)));
+        counts.delivered += u32::from(!is_enqueue);
+    }
+    messages
+}
+
+/// Returns the reasons for which a correct queue may seem to have lost a message.
+fn doubts(history: &RecordedHistory) -> impl Iterator<Item = String> {
+    let (dequeues, enqueues): (Vec<&RecordedOperation>, Vec<_>) = history
+        .operations
+        .iter()
+        .partition(|it| it.asked == Invocation::Dequeue);
+    let last_enqueue = enqueues.iter().map(|it| it.call).max();
+    let is_drained = dequeues.iter().any(|it| {
+        matches!(it.outcome, Outcome::Ok(ABSENT) | Outcome::Fail) && Some(it.call) >= last_enqueue
+    });
+    let has_unknown = dequeues.iter().any(|it| it.outcome == Outcome::Unknown);
+    [
+        (!is_drained).then_some(
+            "the history does not end with a complete drain, so the lost messages may still be in the queue",
+        ),
+        has_unknown.then_some(
+            "a dequeue or drain has an unknown outcome, and may have received a lost message",
+        ),
+    ]
+    .into_iter()
+    .flatten()
+    .map(str::to_owned)
+}
+
+pub(super) fn run(args: &CheckHistoryArgs, mut options: ReadOptions) -> u8 {
+    if args.picture.is_some() {
+        return terminal::fail(
+            exit::USAGE,
+            "`--model total-queue` checks no order, so it has no timeline for `--picture` (`--html`)",
+        );
+    }
+    (options.data_type, options.wanted.nil) = (DataType::Queue, Some(Nil::Absent));
+    let (history, mut warnings, has_crashed_drain) = match history_source::load(&args.file, options)
+    {
+        Ok(loaded) => (loaded.history, loaded.warnings, loaded.has_crashed_drain),
+        Err(error) => return terminal::fail(exit::USAGE, &error.to_string()),
+    };
+    let messages = count(&history);
+    let total = |measure: Measure| {
+        messages
+            .values()
+            .map(|(counts, _)| measure(counts))
+            .sum::<u32>()
+    };
+    let (verdict, status) = match VIOLATIONS.map(|(_, measure)| total(measure)) {
+        [0, 0] if total(|it| it.delivered) == 0 => ("vacuous", exit::VACUOUS),
+        [0, 0] => ("valid", exit::PASSED),
+        [_, 0] if has_crashed_drain => ("unknown", exit::INCONCLUSIVE),
+        _ => ("invalid", exit::FAILED),
+    };
+    if total(MessageCounts::lost) > 0 {
+        warnings.extend(doubts(&history));
+    }
+
+    let totals = Vec::from_iter(
+        TOTALS
+            .into_iter()
+            .chain(VIOLATIONS)
+            .map(|(name, measure)| (name, total(measure))),
+    );
+    let mut lines = format!(
+        "{verdict}: {}\n",
+        Vec::from_iter(totals.iter().map(|(name, count)| format!("{count} {name}"))).join(", ")
+    );
+    let mut answer =
+        json!({"verdict": verdict, "counts": Value::from_iter(totals), "warnings": warnings});
+    for (name, measure) in VIOLATIONS {
+        let found = messages
+            .iter()
+            .filter(|(_, (counts, _))| measure(counts) > 0)
+            .map(|((key, value), (_, line))| (history.keys[*key as usize], *value, *line));
+        lines.extend(found.clone().take(SHOWN_MAX).map(|(key, value, line)| {
+            let key = if key == ABSENT {
+                String::new()
+            } else {
+                format!(" on key {}", text::value(&history, key, 80))
+            };
+            format!(
+                "  {name}: the value {}{key} (line {line})\n",
+                text::value(&history, value, 80)
+            )
+        }));
+        answer[name] = found
+            .map(|(key, value, line)| json!({"key": history.values.json(key), "value": history.values.json(value), "line": line}))
+            .collect();
+    }
+    terminal::print(&match args.format {
+        FormatArg::Human => lines,
+        FormatArg::Json => format!("{answer:#}\n"),
+    });
+    warnings.iter().for_each(|it| terminal::warn(it));
+    status
+}

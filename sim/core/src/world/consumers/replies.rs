@@ -1,0 +1,183 @@
+//! Passes the replies that a consumer gets to the history of its feed.
+
+use synod_adapter::fact::value_hash;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::feed::{ConsumerOperation, ConsumerReply, Feed, FeedEvent};
+use synod_adapter::time::Span;
+use synod_check::internal::{Change, DeliverySource};
+use synod_check::trace::notice::Notice;
+use synod_scenario::choices::PPM_CERTAIN;
+
+use super::consumer::{Activity, Consumer, tick};
+use crate::world::cluster::DynCluster;
+use crate::world::digest::DigestTag;
+
+/// The time from a reply to the consumer's next request.
+const REACTION: Span = Span::from_micros(500);
+/// How often a consumer doubles its interval between requests that return nothing.
+const DOUBLINGS_MAX: u32 = 3;
+
+pub(super) fn handle(
+    consumer: &mut Consumer,
+    cluster: &mut DynCluster<'_>,
+    node: Node,
+    reply: ConsumerReply,
+) {
+    if reply.in_reply_to != consumer.request || matches!(consumer.activity, Activity::Idle(_)) {
+        return;
+    }
+    // Only a stream stays open. A queue's reply counts once it has a message, or has ended.
+    if consumer.feed == Feed::Queue && reply.more && reply.events.is_empty() {
+        return;
+    }
+    let (now, is_queue) = (cluster.ctx.now, consumer.feed == Feed::Queue);
+    let is_ack = matches!(consumer.activity, Activity::Acking(_));
+    let is_idle = reply.events.is_empty() && !is_ack;
+    let pause = consumer.settings.pause.filter(|_| !reply.events.is_empty());
+    let chance = u64::from(consumer.settings.abandon_ppm);
+    let abandons = is_queue
+        && chance > 0
+        && !reply.events.is_empty()
+        && consumer.draw(cluster, PPM_CERTAIN.into()) < chance;
+    for event in reply.events {
+        if cluster.ctx.stopped_by_observer {
+            return;
+        }
+        receive(consumer, cluster, node, event, abandons);
+    }
+    if cluster.ctx.stopped_by_observer {
+        return;
+    }
+
+    let backoff =
+        is_idle.then(|| Span(tick(cluster).0 << consumer.idle_replies.min(DOUBLINGS_MAX)));
+    consumer.idle_replies = if is_idle {
+        consumer.idle_replies + 1
+    } else {
+        0
+    };
+    consumer.wake_after(cluster, REACTION);
+    if let Some(oldest) = reply.compacted.filter(|_| !is_queue) {
+        consumer.next = oldest.max(consumer.next.saturating_add(1));
+        (consumer.unchecked_from, consumer.was_compacted) = (consumer.next, true);
+        consumer.log(
+            cluster,
+            format_args!(
+                "is told that its position was compacted, and resumes from position {}",
+                consumer.next
+            ),
+        );
+        note_milestone(cluster, "consumer-compacted");
+        consumer.activity = Activity::Idle(now);
+        return;
+    } else if reply.kind == "error" {
+        consumer.disconnect(cluster, "its request has failed");
+    } else if abandons {
+        consumer.disconnect(cluster, "it sends no ack");
+    } else if reply.more && !is_queue {
+        return keep_streaming(consumer, cluster, pause);
+    } else if let Some(drain) = cluster
+        .consumers
+        .drain
+        .as_mut()
+        .filter(|_| is_queue && is_idle)
+    {
+        drain.queue_empty_at = now;
+    }
+    consumer.activity = Activity::Idle(now + pause.or(backoff).unwrap_or(Span(0)));
+}
+
+fn keep_streaming(consumer: &mut Consumer, cluster: &mut DynCluster<'_>, pause: Option<Span>) {
+    match (consumer.activity, pause) {
+        (Activity::Paused(_), _) => {}
+        (_, None) => consumer.activity = Activity::Streaming,
+        (_, Some(pause)) => {
+            consumer.activity = Activity::Paused(cluster.ctx.now + pause);
+            consumer.send(cluster, ConsumerOperation::Pause);
+        }
+    }
+}
+
+fn note_milestone(cluster: &mut DynCluster<'_>, name: &'static str) {
+    *cluster
+        .trackers
+        .observations
+        .markers
+        .entry(name.to_owned())
+        .or_default() += 1;
+}
+
+fn receive(
+    consumer: &mut Consumer,
+    cluster: &mut DynCluster<'_>,
+    node: Node,
+    event: FeedEvent,
+    abandons: bool,
+) {
+    let (feed, position) = (consumer.feed, event.position);
+    let key = if feed == Feed::Watch {
+        &event.key
+    } else {
+        feed.key()
+    };
+    if position >= consumer.next || feed == Feed::Queue {
+        (consumer.next, consumer.last_event_at) = (position.saturating_add(1), cluster.ctx.now);
+    }
+    if !key.starts_with(feed.key()) || feed == Feed::Log && event.value.is_none() {
+        return;
+    }
+    let change = Change {
+        key: key.as_bytes().into(),
+        value: event.value.map(|it| it.as_bytes().into()),
+    };
+    let is_first = !std::mem::replace(&mut consumer.has_events, true);
+    let source = DeliverySource {
+        node,
+        consumer: consumer.client,
+        event: cluster.ctx.next_trace_number,
+        is_first,
+    };
+    cluster.ctx.mix_digest(
+        DigestTag::Returned,
+        position,
+        value_hash(change.value.as_ref().unwrap_or(&change.key)),
+    );
+    match feed {
+        Feed::Queue => consumer.log(cluster, format_args!("receives {change}")),
+        _ => consumer.log(
+            cluster,
+            format_args!("receives {change} at position {position}"),
+        ),
+    }
+    if consumer.fault != FaultNumber::NONE {
+        cluster.ctx.fault_counts.credit(consumer.fault);
+        *cluster.ctx.counters.named.entry("consume").or_default() += 1;
+    }
+
+    let history = cluster
+        .clients
+        .producers
+        .histories
+        .get_mut(&feed)
+        .expect("a consumer's feed has a history");
+    let mut is_duplicate = false;
+    let mut result = history.receive(&change, source).and_then(|write| {
+        if feed == Feed::Queue {
+            is_duplicate = !abandons && history.accept(write);
+            consumer.receipts.push_back(event.receipt);
+            return Ok(());
+        }
+        let from = std::mem::replace(&mut consumer.unchecked_from, position.saturating_add(1));
+        history.place(write, from, position, source)
+    });
+    if let Some(drain) = &mut cluster.consumers.drain
+        && history.began_since(&change, drain.first_event)
+    {
+        drain.on_marker(feed, consumer.node, position, cluster.ctx.now);
+        result = result.and_then(|()| history.check_real_time());
+    }
+    if is_duplicate {
+        note_milestone(cluster, "duplicate-delivery");
+    }
+    cluster.ctx.notify(&Notice::FeedChecked(feed, &result));
+}
