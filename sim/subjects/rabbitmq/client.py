@@ -1,18 +1,22 @@
-"""Publishes to a quorum queue with confirms, and lists it without consuming it.
+"""Publishes to a quorum queue, and consumes it with manual acks.
 
-With the number of replicas as its argument, it only declares the queue.
+Usage: client.py declare REPLICAS | client.py serve CONFIRMS
 """
 
 import contextlib
 import sys
-import uuid
+from collections.abc import Iterator
 from typing import Any
 
 import pika
-from client_lines import RETRY, UNKNOWN, Body, error, serve
+from client_lines import RETRY, Body, Perform, error, serve
 
 QUEUE = "q"
-SERVER = pika.ConnectionParameters("127.0.0.1")
+# A blocking connection sends no heartbeats between two requests.
+SERVER = pika.ConnectionParameters("127.0.0.1", heartbeat=0)
+PREFETCH = 8
+
+idle_publishers: list[Any] = []
 
 
 def declare(replicas: int) -> None:
@@ -20,55 +24,53 @@ def declare(replicas: int) -> None:
         "x-queue-type": "quorum",
         "x-quorum-initial-group-size": replicas,
         "x-delivery-limit": -1,
-        "x-single-active-consumer": True,
     }
     with pika.BlockingConnection(SERVER) as connection:
         connection.channel().queue_declare(QUEUE, durable=True, arguments=arguments)
 
 
-def listed(channel: Any) -> list[int]:
-    """The one active consumer gets every message before its own marker."""
-    marker, seen = f"marker {uuid.uuid4()}".encode(), set[int]()
-    channel.basic_publish("", QUEUE, marker, mandatory=True)
-    for method, _, body in channel.consume(QUEUE, inactivity_timeout=2):
-        if method is None:
-            break
-        if body == marker:
-            channel.basic_ack(method.delivery_tag)
-            return sorted(seen)
-        if body.isdigit():
-            seen.add(int(body))
-    raise TimeoutError
+def publisher() -> Any:
+    with contextlib.suppress(IndexError):
+        return idle_publishers.pop()
+    channel = pika.BlockingConnection(SERVER).channel()
+    if sys.argv[2] == "true":
+        channel.confirm_delivery()
+    return channel
 
 
-def abort(channel: Any) -> None:
-    """Has the broker close the channel, which returns its messages and ends its consumer at once.
-
-    pika would cancel the consumer first, and the next one would then miss those messages.
-    """
-    with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
-        channel.queue_declare("missing", passive=True)
-
-
-def perform(request: Body) -> Body:
-    code = RETRY
+def enqueue(request: Body) -> Body:
     try:
-        with pika.BlockingConnection(SERVER) as connection:
-            channel = connection.channel()
-            channel.confirm_delivery()
-            if request["type"] != "apply":
-                try:
-                    return {"result": listed(channel)}
-                finally:
-                    abort(channel)
-            code = UNKNOWN
-            channel.basic_publish("", QUEUE, str(request["operation"]["n"]), mandatory=True)
-            return {"result": None}
+        channel = publisher()
     except Exception as cause:  # noqa: BLE001 - pika's exceptions have no common base
-        return error(code, repr(cause))
+        return error(RETRY, repr(cause))
+    channel.basic_publish("", QUEUE, request["value"], mandatory=True)
+    idle_publishers.append(channel)
+    return {}
 
 
-if len(sys.argv) > 1:
-    declare(int(sys.argv[1]))
+@contextlib.contextmanager
+def consumer() -> Iterator[Perform]:
+    messages: list[Body] = []
+
+    def on_message(_channel: Any, method: Any, _properties: Any, body: bytes) -> None:
+        messages.append({"value": body.decode(), "receipt": str(method.delivery_tag)})
+
+    def perform(request: Body) -> Body:
+        messages.clear()
+        if request["type"] == "ack":
+            channel.basic_ack(int(request["receipt"]))
+        else:
+            connection.process_data_events(time_limit=1)
+        return {"events": messages} if channel.consumer_tags else error(RETRY, "cancelled")
+
+    with pika.BlockingConnection(SERVER) as connection:
+        channel = connection.channel()
+        channel.basic_qos(prefetch_count=PREFETCH)
+        channel.basic_consume(QUEUE, on_message)
+        yield perform
+
+
+if sys.argv[1] == "declare":
+    declare(int(sys.argv[2]))
 else:
-    serve(perform)
+    serve(enqueue, consumer)
