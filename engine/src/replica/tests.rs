@@ -153,7 +153,13 @@ fn recent_slot_from_a_lagging_peer_is_valid() {
     let (mut behind, mut fx) = replica(None);
     behind.core.learner.choose(newest, Value::noop(), &mut ());
     behind.core.send_chosen(NodeId(1), newest, &mut fx);
-    let (_, observed) = fx.sends.pop().expect("the chosen value is sent");
+    assert!(fx.sends.is_empty(), "the peer might reject the reply");
+    // Earlier releases send it.
+    let observed = Message::CatchUpReply {
+        from: newest,
+        values: vec![Value::noop()],
+        chosen_below: behind.core.chosen_below(),
+    };
     let (mut other, _) = replica(None);
     assert!(
         !other.is_valid_message(NodeId(0), &observed),
