@@ -53,7 +53,9 @@ fn check_node(handshake: &str, steps: &str, (bug, status, text): (&str, i32, &st
     let command = format!("python3 node.py '{handshake}' {bug}");
     let result = run_with(
         folder.path(),
-        &["--exec", &command, "replay", "s.toml", "--seed", "0"],
+        &[
+            "--exec", &command, "replay", "s.toml", "--seed", "0", "--format", "json",
+        ],
         &[],
     );
     let output = result.stdout + &result.stderr;
@@ -64,7 +66,7 @@ fn check_node(handshake: &str, steps: &str, (bug, status, text): (&str, i32, &st
 #[test]
 fn the_log_and_the_queue_of_a_child_process_are_checked() {
     let handshake = r#"{"operations": ["produce", "fetch", "enqueue", "dequeue", "ack"]}"#;
-    let steps = "{ consume = { replicas = 'r1', reconnect = '200ms', abandon = '100%' } }, { writes.operations = 20 }";
+    let steps = "{ consume = { replicas = 'r1', reconnect = '200ms', abandon = '100%' } }, { consume = 'r1' }, { consume = 'r1' }, { writes.operations = 20 }";
     for case in [
         ("none", 0, "duplicate-delivery"),
         ("twice", 1, "appears twice"),

@@ -31,12 +31,19 @@ static TABLE: Table = Table::new(
     concat_keys![
         REPLICAS,
         keys! {
-            /// What the consumer reads.
+            /// The source of the events.
+            ///
+            /// - `watch`: The changes of keys.
+            /// - `log`: The entries of the log.
+            /// - `queue`: The messages of the queue.
             ///
             /// Default: one consumer for each of these that the engine has
             "feed": ValueKind::Words(&Feed::NAMES);
-            /// Where the consumer of a watch or a log starts: at the first position, at a random event that
-            /// another consumer has seen, or after all such events.
+            /// The position at which the consumer of a watch or a log starts.
+            ///
+            /// - `beginning`: The first position.
+            /// - `middle`: A random event that another consumer has seen.
+            /// - `end`: The position after all such events.
             ///
             /// Default: `"beginning"`
             "start": ValueKind::Words(&["beginning", "middle", "end"]);

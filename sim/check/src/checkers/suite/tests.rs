@@ -172,6 +172,8 @@ fn correct_commit_of_one_slot_passes() {
         "always",
         "lease",
         "log-replay",
+        "queue",
+        "stream",
         "state-machine",
         "read-position",
         "read-prefix",

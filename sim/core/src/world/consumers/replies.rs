@@ -49,8 +49,8 @@ pub(super) fn handle(
         return;
     }
 
-    let backoff =
-        is_idle.then(|| Span(tick(cluster).0 << consumer.idle_replies.min(DOUBLINGS_MAX)));
+    let backoff = (is_idle || abandons)
+        .then(|| Span(tick(cluster).0 << consumer.idle_replies.min(DOUBLINGS_MAX)));
     consumer.idle_replies = if is_idle {
         consumer.idle_replies + 1
     } else {
