@@ -96,9 +96,7 @@ pub enum Operation {
     /// Starts a contest for a lock with this time to live.
     Lock(Span),
     /// Ends the workload, and delays the writes after the heal.
-    Quiesce {
-        keeps_reads: bool,
-    },
+    Quiesce,
     /// Writes each key of the workload once.
     Preload,
     /// Writes this many keys that the workload does not use, with values of this many bytes.
@@ -110,6 +108,8 @@ pub enum Operation {
     /// Starts a last-quorum audit after each of this many fsyncs, or at once if that is 0.
     Audit(u8),
     Traffic(Burst, Traffic),
+    /// As [`Quiesce`](Self::Quiesce), but the reads go on.
+    QuiesceWrites,
     /// Starts a consumer of the feed at each target, if the engine has that feed.
     Consume(synod_adapter::internal::feed::Feed, ConsumerSettings),
 }

@@ -120,7 +120,8 @@ impl FaultInjector<'_, '_> {
                 | Operation::Traffic(..)
                 | Operation::Lock(_)
                 | Operation::Consume(..)
-                | Operation::Quiesce { .. }
+                | Operation::Quiesce
+                | Operation::QuiesceWrites
                 | Operation::PreloadCold(..)
                 | Operation::Maintenance(_)
                 | Operation::Preload
@@ -171,7 +172,8 @@ impl FaultInjector<'_, '_> {
                     clients.keys.cold(keys),
                     bytes,
                 ),
-                Operation::Quiesce { keeps_reads } => clients.quiesce(ctx, number, keeps_reads),
+                Operation::Quiesce => clients.quiesce(ctx, number, false),
+                Operation::QuiesceWrites => clients.quiesce(ctx, number, true),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),
             }
