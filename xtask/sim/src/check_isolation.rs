@@ -49,7 +49,10 @@ const ROWS: [(&str, &str, u64); 29] = [
 
 /// The checks whose seeds come from one scenario, in which their bug is frequent. The others use the
 /// default suite, where any change to the engine's timing draws a rare bug anew.
-const SCENARIOS: [(&str, &str); 1] = [("session-order", "reads/lease-campaigns")];
+const SCENARIOS: [(&str, &str); 2] = [
+    ("fencing-audit", "reads/follower-reads"),
+    ("session-order", "reads/lease-campaigns"),
+];
 
 /// Prints a table of detections, and returns an error that names each check that missed its bug.
 pub fn run() -> Result<()> {
