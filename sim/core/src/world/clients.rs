@@ -43,7 +43,7 @@ use super::network::Network;
 use super::scheduled_event::ScheduledEvent;
 
 /// The number of sessions in which an audit sends all its reads at once.
-const HASTY_SESSIONS_MAX: u64 = 8;
+const UNPACED_SESSIONS_MAX: u64 = 8;
 
 /// How a client picks the replica for a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -257,7 +257,7 @@ impl Clients {
         let state = &mut self.each[usize::from(client)];
         let mut request = Request::new(spec, state.next_scripted(), process, ctx.now);
         // An engine may close a session that has too many requests, so a reader that keeps losing its session slows down.
-        if request.purpose == Purpose::Audit && state.registrations > HASTY_SESSIONS_MAX {
+        if request.purpose == Purpose::Audit && state.registrations > UNPACED_SESSIONS_MAX {
             request.next_try += Span(client::BACKOFF.0 * state.requests.len() as u64);
         }
         let is_routed = matches!(request.purpose, Purpose::Script(_) | Purpose::Audit);

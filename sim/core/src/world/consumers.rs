@@ -1,7 +1,7 @@
 //! The consumers of a watch, a log or a queue.
 //!
 //! A consumer has a reliable connection to one replica, which no network fault touches. The connection ends with
-//! the replica's process. After the heal, a consumer is neither slow nor restless.
+//! the replica's process. After the heal, a consumer no longer pauses, omits acks or reconnects on a timer.
 
 mod consumer;
 pub(super) mod drain;
