@@ -121,6 +121,8 @@
 pub mod checker;
 mod custom;
 pub mod history;
+#[doc(hidden)]
+pub mod internal;
 #[cfg(feature = "readers")]
 #[doc(hidden)]
 pub mod released;

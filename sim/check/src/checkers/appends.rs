@@ -19,6 +19,7 @@ use std::rc::Rc;
 use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
+use super::cow_vec::CowMap;
 use crate::checkers::checker::Checker;
 use crate::checkers::exactly_once::ExactlyOnceChecker;
 use crate::checkers::signal::{CheckResult, Finding, to_finding};
@@ -49,9 +50,9 @@ struct TagCounts {
 /// The state of a key that has seen only appends and reads.
 #[derive(Clone, Default, Debug)]
 struct KeyState {
-    tags: BTreeMap<Text, TagCounts>,
+    tags: CowMap<Text, TagCounts>,
     /// Tags in the order of their acknowledgement.
-    acknowledged: Vec<Text>,
+    acknowledged: CowMap<usize, Text>,
     /// The last value that was read.
     value: Text,
     /// The length of the prefix of `acknowledged` that is known to be in `value`.
@@ -171,12 +172,13 @@ impl AppendChecker {
         match (open, outcome) {
             (PendingOperation::Append { key, tag }, Outcome::Ok { .. }) => {
                 if let Some(Some(known)) = self.keys.get_mut(&key) {
-                    Rc::make_mut(known).acknowledged.push(tag);
+                    let acknowledged = &mut Rc::make_mut(known).acknowledged;
+                    acknowledged.insert_cow(acknowledged.len(), tag);
                 }
             }
             (PendingOperation::Append { key, tag }, Outcome::Fail) => {
                 if let Some(Some(known)) = self.keys.get_mut(&key)
-                    && let Some(tag) = Rc::make_mut(known).tags.get_mut(&tag)
+                    && let Some(tag) = Rc::make_mut(known).tags.get_mut_cow(&tag)
                 {
                     tag.appended = tag.appended.saturating_sub(1);
                 }
@@ -203,7 +205,7 @@ impl AppendChecker {
 impl KeyState {
     /// Counts an append. Returns `false` if values can no longer be split into tags unambiguously.
     fn append(&mut self, tag: &Text) -> bool {
-        if let Some(known) = self.tags.get_mut(tag) {
+        if let Some(known) = self.tags.get_mut_cow(tag) {
             known.appended += 1;
             return true;
         }
@@ -223,7 +225,7 @@ impl KeyState {
         {
             return false;
         }
-        self.tags.insert(
+        self.tags.insert_cow(
             tag.clone(),
             TagCounts {
                 appended: 1,
@@ -247,14 +249,15 @@ impl KeyState {
         while !rest.is_empty() {
             let tag = self
                 .tags
-                .range_mut::<[u8], _>((Bound::Unbounded, Bound::Included(rest)))
+                .range::<[u8], _>((Bound::Unbounded, Bound::Included(rest)))
                 .next_back();
-            let Some((text, tag, after)) =
-                tag.and_then(|(text, tag)| Some((text, tag, rest.strip_prefix(&**text)?)))
+            let Some((text, after)) =
+                tag.and_then(|(text, _)| Some((text.clone(), rest.strip_prefix(&**text)?)))
             else {
                 return Err(read_unknown_bytes(key.to_vec()));
             };
             rest = after;
+            let tag = self.tags.get_or_default_cow(text.clone());
             tag.seen = if tag.generation == self.generation {
                 tag.seen + 1
             } else {
@@ -264,17 +267,13 @@ impl KeyState {
             if tag.seen > tag.appended {
                 return Err(read_duplicate_append(
                     key.to_vec(),
-                    String::from_utf8_lossy(text).into(),
+                    String::from_utf8_lossy(&text).into(),
                     tag.seen.into(),
                     tag.appended.into(),
                 ));
             }
         }
-        for text in self
-            .acknowledged
-            .get(self.confirmed..acknowledged)
-            .unwrap_or_default()
-        {
+        for text in (self.confirmed..acknowledged).filter_map(|at| self.acknowledged.get(&at)) {
             if !self
                 .tags
                 .get(text)

@@ -16,6 +16,7 @@ use synod_adapter::fact::value_hash;
 use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Return};
 
+use super::cow_vec::CowMap;
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, READ_INDEX, Signal, SignalMask, operation_at};
@@ -45,7 +46,7 @@ pub struct LogOrderChecker {
     /// For each process with a pending put, the hash of the value.
     puts: BTreeMap<u32, u64>,
     /// The writes and reads of each value, by hash.
-    value_uses: BTreeMap<u64, ValueUses>,
+    value_uses: CowMap<u64, ValueUses>,
     /// The last byte of every appended tag. Appends may have produced a value that ends in one of
     /// these.
     append_last_bytes: BTreeSet<Option<u8>>,
@@ -75,7 +76,7 @@ impl Checker for LogOrderChecker {
             highest: None,
             pending: BTreeMap::new(),
             puts: BTreeMap::new(),
-            value_uses: BTreeMap::new(),
+            value_uses: CowMap::new(),
             append_last_bytes: BTreeSet::new(),
             checked: 0,
         }
@@ -88,7 +89,7 @@ impl Checker for LogOrderChecker {
                     && OpaqueCall::of(call).is_none()
                 {
                     let (ending, value) = (value.last().copied(), value_hash(value));
-                    let shown = self.value_uses.entry(value).or_default();
+                    let shown = self.value_uses.get_or_default_cow(value);
                     (shown.writes, shown.last_byte) = (shown.writes + 1, ending);
                     if let Action::Put(_) = call.action {
                         self.puts.insert(process, value);
@@ -139,7 +140,7 @@ impl LogOrderChecker {
         put: Option<LogPosition>,
         read: Option<LogPosition>,
     ) -> CheckResult {
-        let shown = self.value_uses.entry(value).or_default();
+        let shown = self.value_uses.get_or_default_cow(value);
         shown.put = shown.put.or(put);
         shown.read = match (shown.read, read) {
             (Some(one), Some(other)) => Some(one.min(other)),

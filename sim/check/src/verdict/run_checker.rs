@@ -11,6 +11,7 @@ use synod_linearizability::checker::check::{Report, Verdict};
 use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::online::OnlineChecker;
 use synod_linearizability::history::recorded::LogPosition;
+use synod_linearizability::internal::is_proved_linearizable;
 
 use crate::checkers::filter::CheckFilter;
 use crate::checkers::registry::Violation;
@@ -87,6 +88,9 @@ impl RunChecker {
             return history.check();
         }
         self.checked_operations = self.history.operations() as u64;
+        if is_proved_linearizable(&self.history) {
+            return None;
+        }
         let Report {
             verdict, nature, ..
         } = self.history.verdict(BUDGET);

@@ -2,7 +2,7 @@
 //! other operations.
 //!
 //! Such a read adds only its value to the history of its key. So each (key, value) pair is checked
-//! once, over the key's whole history, and the verdict is reused for other forks.
+//! once, and the verdict is reused for other forks.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +13,15 @@ use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
 use crate::checker::pipeline::{PartitionVerdict, check_partition};
 use crate::history::operation::Text;
 use crate::history::recorded::{LogPosition, RecordedHistory, RegisterOperation};
-use crate::history::values::{ABSENT, ValueId};
+use crate::history::values::ABSENT;
 
 /// Checks candidate final reads against a finished history.
 pub struct FinalReadChecker {
-    history: RecordedHistory,
-    by_key: KeyIndex,
-    /// A time later than every event in the history.
-    read_time: u64,
+    online: OnlineChecker,
+    /// Built for the first read that no suffix of the history proves legal.
+    whole: Option<(RecordedHistory, KeyIndex)>,
     /// The cached verdicts, by key and value read.
-    answers: BTreeMap<(ValueId, ValueId), PartitionVerdict>,
+    answers: BTreeMap<(Text, Option<Text>), PartitionVerdict>,
     renumber: ValueRenumbering,
 }
 
@@ -30,12 +29,9 @@ impl FinalReadChecker {
     /// Takes a snapshot of `online`. Its pending operations count as indeterminate.
     #[must_use]
     pub fn new(online: &OnlineChecker) -> Self {
-        let history = online.history();
-        let by_key = KeyIndex::new(&history);
         Self {
-            history,
-            by_key,
-            read_time: online.latest + 1,
+            online: online.clone(),
+            whole: None,
             answers: BTreeMap::new(),
             renumber: ValueRenumbering::default(),
         }
@@ -50,39 +46,42 @@ impl FinalReadChecker {
         place: Option<LogPosition>,
         budget: Budget,
     ) -> PartitionVerdict {
-        let values = &mut self.history.values;
-        let name = values.text(key);
-        let value = value.map_or(ABSENT, |value| values.text(value));
-        if let Some(answer) = self.answers.get(&(name, value)) {
+        let read = (key.clone(), value.cloned());
+        if let Some(answer) = self.answers.get(&read) {
             return answer.clone();
         }
-        let answer = self.check_uncached(name, value, place, budget);
+        let answer = if self.online.proves_final_read(key, value, place) {
+            PartitionVerdict::Linearizable
+        } else {
+            self.check_whole_history(key, value, place, budget)
+        };
         // Do not cache an unknown verdict: another fork's log position may decide it.
         if !matches!(answer, PartitionVerdict::Unknown(_)) {
-            self.answers.insert((name, value), answer.clone());
+            self.answers.insert(read, answer.clone());
         }
         answer
     }
 
-    fn check_uncached(
+    fn check_whole_history(
         &mut self,
-        name: ValueId,
-        value: ValueId,
+        key: &Text,
+        value: Option<&Text>,
         place: Option<LogPosition>,
         budget: Budget,
     ) -> PartitionVerdict {
-        let Self {
-            history,
-            by_key,
-            read_time: after,
-            renumber,
-            ..
-        } = self;
+        let (history, by_key) = self.whole.get_or_insert_with(|| {
+            let history = self.online.history();
+            let by_key = KeyIndex::new(&history);
+            (history, by_key)
+        });
+        let name = history.values.text(key);
+        let value = value.map_or(ABSENT, |value| history.values.text(value));
+        let after = self.online.latest + 1;
         let number =
             u32::try_from(history.operations.len()).expect("operations have 32-bit numbers");
         let read = TimedOperation {
-            call: *after,
-            ret: *after,
+            call: after,
+            ret: after,
             what: RegisterOperation::Read(value),
             id: number,
         };
@@ -98,7 +97,7 @@ impl FinalReadChecker {
             before.chain(std::iter::once(read)),
             history.initial,
             &history.values,
-            renumber,
+            &mut self.renumber,
         );
         let places = |id: u32| {
             if id == number {
@@ -118,6 +117,7 @@ mod tests {
     use crate::checker::generate::{HistoryShape, generate};
     use crate::checker::online::tests::replayed;
     use crate::history::operation::{Action, Call, Return};
+    use crate::history::values::ValueId;
 
     /// Returns whether the whole history is linearizable with this read appended.
     fn is_linearizable_with_read(

@@ -2,10 +2,19 @@
 //!
 //! The simulator may clone the recorder or ask for a verdict at any time. A clone shares all but
 //! the last few operations. A verdict treats pending operations as indeterminate.
+//!
+//! A long history is verified as it grows, so that an audit needs to check only a suffix of it.
 
-use std::collections::BTreeMap;
-use std::rc::Rc;
+mod archive;
+#[cfg(test)]
+mod long_history_tests;
+mod suffix;
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use self::archive::Archive;
+use self::suffix::Suffix;
 use crate::checker::DEBUG_CHECKS;
 use crate::checker::budget::Budget;
 use crate::checker::check::{Report, check};
@@ -17,11 +26,17 @@ use crate::history::values::{ABSENT, ValueId, Values};
 
 /// The number of finished operations in one copy-on-write chunk.
 const CHUNK_LEN: usize = 32;
+/// The number of chunks between two checkpoints.
+const CHECKPOINT_CHUNKS: usize = if cfg!(test) { 1 } else { 8 };
+/// A history of fewer operations is cheaper to check as a whole.
+const LONG_HISTORY: usize = if cfg!(test) { 0 } else { 1024 };
 
 /// A key-value history under construction. The caller chooses the unit of time.
 #[derive(Clone, Default)]
 pub struct OnlineChecker {
-    ended: Vec<Rc<Vec<FinishedOperation>>>,
+    checkpoint: Option<Arc<Checkpoint>>,
+    /// The operations that finished after the checkpoint.
+    ended: Vec<Arc<Vec<FinishedOperation>>>,
     open: BTreeMap<u64, PendingOperation>,
     /// By process, the log position of its indeterminate operation, if that was learned later.
     learned: BTreeMap<u64, LogPosition>,
@@ -30,6 +45,15 @@ pub struct OnlineChecker {
     operations: usize,
     /// The latest time recorded.
     pub(super) latest: u64,
+}
+
+/// The operations that had finished at `time`.
+#[derive(Clone, Default)]
+struct Checkpoint {
+    time: u64,
+    all: Archive,
+    /// By key, those that are not in a verified prefix.
+    suffixes: BTreeMap<Text, Suffix>,
 }
 
 #[derive(Clone)]
@@ -46,6 +70,26 @@ struct FinishedOperation {
     times: (u64, u64),
     reply: Reply,
     place: Option<LogPosition>,
+}
+
+impl FinishedOperation {
+    /// Returns a read that follows all completed operations.
+    fn final_read(key: &Text, value: Option<&Text>, place: Option<LogPosition>) -> Self {
+        Self {
+            process: u64::MAX,
+            call: Call {
+                key: key.clone(),
+                action: Action::Get,
+            },
+            times: (NEVER - 1, NEVER - 1),
+            reply: Reply::Returned(Return::Value(value.cloned())),
+            place,
+        }
+    }
+
+    fn is_indeterminate_call_of(&self, process: u64) -> bool {
+        self.process == process && matches!(self.reply, Reply::Unknown)
+    }
 }
 
 #[derive(Clone)]
@@ -108,6 +152,9 @@ impl OnlineChecker {
         }
         self.latest = self.latest.max(time);
         self.late.insert(process, (returned, time));
+        if !self.recent().any(|it| it.is_indeterminate_call_of(process)) {
+            self.revise_checkpoint(process);
+        }
     }
 
     /// Returns the number of operations called so far.
@@ -144,13 +191,140 @@ impl OnlineChecker {
 
     fn push_finished(&mut self, ended: FinishedOperation) {
         match self.ended.last_mut() {
-            Some(piece) if piece.len() < CHUNK_LEN => Rc::make_mut(piece).push(ended),
+            Some(piece) if piece.len() < CHUNK_LEN => Arc::make_mut(piece).push(ended),
             _ => {
                 let mut piece = Vec::with_capacity(CHUNK_LEN);
                 piece.push(ended);
-                self.ended.push(Rc::new(piece));
+                self.ended.push(Arc::new(piece));
             }
         }
+        if self.ended.len() > CHECKPOINT_CHUNKS && self.operations >= LONG_HISTORY {
+            self.advance_checkpoint();
+        }
+    }
+
+    /// Archives the finished operations, and verifies those from before the last checkpoint. The
+    /// distance gives an indeterminate operation time to take effect.
+    fn advance_checkpoint(&mut self) {
+        let mut checkpoint = Arc::unwrap_or_clone(self.checkpoint.take().unwrap_or_default());
+        let finished = Vec::from_iter(self.recent().cloned());
+        self.ended.clear();
+        checkpoint.all.extend(&finished);
+        let keys = BTreeSet::from_iter(finished.iter().map(|it| it.call.key.clone()));
+        for operation in finished {
+            let suffix = checkpoint
+                .suffixes
+                .entry(operation.call.key.clone())
+                .or_default();
+            suffix.operations.push(self.updated(operation));
+        }
+        for (key, suffix) in checkpoint
+            .suffixes
+            .iter_mut()
+            .filter(|(key, _)| keys.contains(*key))
+        {
+            let pending = self.after_checkpoint(key);
+            let mut shortened = suffix.shortened(checkpoint.time, &pending);
+            if shortened.is_none() && !suffix.proves(&pending) {
+                // An indeterminate operation of the prefix may have taken effect only now.
+                *suffix = self.whole_key(&checkpoint.all, key);
+                shortened = suffix.shortened(checkpoint.time, &pending);
+            }
+            if let Some(shortened) = shortened {
+                *suffix = shortened;
+            }
+        }
+        checkpoint.time = self.latest;
+        self.checkpoint = Some(Arc::new(checkpoint));
+    }
+
+    /// Enters the late reply to `process`. If its operation is in a prefix, that is no longer verified.
+    fn revise_checkpoint(&mut self, process: u64) {
+        let Some(mut checkpoint) = self.checkpoint.take() else {
+            return;
+        };
+        let Checkpoint { all, suffixes, .. } = Arc::make_mut(&mut checkpoint);
+        let mut unverified = suffixes.values_mut().flat_map(|it| &mut it.operations);
+        if let Some(operation) = unverified.find(|it| it.is_indeterminate_call_of(process)) {
+            *operation = self.updated(operation.clone());
+        } else if let Some(operation) = all.iter().find(|it| it.is_indeterminate_call_of(process)) {
+            let suffix = self.whole_key(all, &operation.call.key);
+            suffixes.insert(operation.call.key, suffix);
+        }
+        self.checkpoint = Some(checkpoint);
+    }
+
+    fn whole_key(&self, all: &Archive, key: &Text) -> Suffix {
+        let mut suffix = Suffix::default();
+        let of_key = all.iter().filter(|it| it.call.key == *key);
+        suffix.operations.extend(of_key.map(|it| self.updated(it)));
+        suffix
+    }
+
+    fn recent(&self) -> impl Iterator<Item = &FinishedOperation> {
+        self.ended.iter().flat_map(|chunk| chunk.iter())
+    }
+
+    /// Returns the pending operations as indeterminate ones.
+    fn pending(&self) -> impl Iterator<Item = FinishedOperation> {
+        self.open.iter().map(|(process, open)| FinishedOperation {
+            process: *process,
+            call: open.call.clone(),
+            times: (open.time, NEVER),
+            reply: Reply::Unknown,
+            place: self.learned.get(process).copied(),
+        })
+    }
+
+    fn after_checkpoint(&self, key: &Text) -> Vec<FinishedOperation> {
+        let recent = self.recent().filter(|it| it.call.key == *key);
+        let pending = self.pending().filter(|it| it.call.key == *key);
+        recent
+            .map(|it| self.updated(it.clone()))
+            .chain(pending)
+            .collect()
+    }
+
+    /// Adds late information, which belongs to the indeterminate last operation of a process.
+    fn updated(&self, mut operation: FinishedOperation) -> FinishedOperation {
+        if matches!(operation.reply, Reply::Unknown) {
+            operation.place = self.learned.get(&operation.process).copied();
+            if let Some((returned, time)) = self.late.get(&operation.process) {
+                (operation.reply, operation.times.1) = (Reply::Returned(returned.clone()), *time);
+            }
+        }
+        operation
+    }
+
+    /// Returns true if a suffix proves that a final read of `key` may return `value`.
+    pub(super) fn proves_final_read(
+        &self,
+        key: &Text,
+        value: Option<&Text>,
+        place: Option<LogPosition>,
+    ) -> bool {
+        self.proves_key(key, Some(&FinishedOperation::final_read(key, value, place)))
+    }
+
+    /// Returns true if suffixes prove that the history so far is linearizable.
+    pub(crate) fn proves_history(&self) -> bool {
+        self.checkpoint.as_ref().is_some_and(|checkpoint| {
+            let keys = checkpoint
+                .suffixes
+                .keys()
+                .chain(self.recent().map(|it| &it.call.key));
+            BTreeSet::from_iter(keys)
+                .into_iter()
+                .all(|key| self.proves_key(key, None))
+        })
+    }
+
+    fn proves_key(&self, key: &Text, read: Option<&FinishedOperation>) -> bool {
+        self.checkpoint.as_ref().is_some_and(|checkpoint| {
+            let empty = Suffix::default();
+            let suffix = checkpoint.suffixes.get(key).unwrap_or(&empty);
+            suffix.proves(self.after_checkpoint(key).iter().chain(read))
+        })
     }
 
     /// Returns the history so far, in call order.
@@ -158,38 +332,12 @@ impl OnlineChecker {
     pub fn history(&self) -> RecordedHistory {
         let mut builder = Builder::default();
         builder.history.operations.reserve(self.operations);
-        for ended in self.ended.iter().flat_map(|piece| piece.iter()) {
-            // Late information belongs to the last operation of a process, which is indeterminate.
-            let (place, late) = match ended.reply {
-                Reply::Unknown => (
-                    self.learned.get(&ended.process).copied(),
-                    self.late.get(&ended.process),
-                ),
-                Reply::Returned(_) | Reply::Failed => (ended.place, None),
-            };
-            match late {
-                None => builder.add(ended.process, &ended.call, ended.times, &ended.reply, place),
-                Some((returned, time)) => builder.add(
-                    ended.process,
-                    &ended.call,
-                    (ended.times.0, *time),
-                    &Reply::Returned(returned.clone()),
-                    place,
-                ),
-            }
+        let archived = self.checkpoint.iter().flat_map(|it| it.all.iter());
+        let finished = archived.chain(self.recent().cloned());
+        for operation in finished.map(|it| self.updated(it)).chain(self.pending()) {
+            builder.add(&operation);
         }
-        for (process, open) in &self.open {
-            builder.add(
-                *process,
-                &open.call,
-                (open.time, NEVER),
-                &Reply::Unknown,
-                self.learned.get(process).copied(),
-            );
-        }
-        let mut history = builder.history;
-        history.operations.sort_by_key(|operation| operation.call);
-        history
+        builder.finish(None)
     }
 
     /// Checks the history so far. All keys share the budget.
@@ -200,21 +348,28 @@ impl OnlineChecker {
 }
 
 #[derive(Default)]
-struct Builder<'o> {
+struct Builder {
     history: RecordedHistory,
-    keys: BTreeMap<&'o [u8], u32>,
+    keys: BTreeMap<Text, u32>,
     processes: BTreeMap<u64, u32>,
 }
 
-impl<'o> Builder<'o> {
-    fn add(
-        &mut self,
-        process: u64,
-        call: &'o Call,
-        times: (u64, u64),
-        reply: &Reply,
-        place: Option<LogPosition>,
-    ) {
+impl Builder {
+    fn finish(self, initial: Option<&Text>) -> RecordedHistory {
+        let mut history = self.history;
+        history.initial = optional(&mut history.values, initial);
+        history.operations.sort_by_key(|operation| operation.call);
+        history
+    }
+
+    fn add(&mut self, operation: &FinishedOperation) {
+        let FinishedOperation {
+            process,
+            ref call,
+            times,
+            ref reply,
+            place,
+        } = *operation;
         let RecordedHistory {
             operations,
             values,
@@ -222,7 +377,7 @@ impl<'o> Builder<'o> {
             processes,
             ..
         } = &mut self.history;
-        let key = *self.keys.entry(&call.key).or_insert_with(|| {
+        let key = *self.keys.entry(call.key.clone()).or_insert_with(|| {
             keys.push(values.text(&call.key));
             u32::try_from(keys.len() - 1).expect("keys have 32-bit numbers")
         });
