@@ -13,6 +13,7 @@ mod spin;
 mod sys;
 mod tracee;
 mod vdso;
+mod vector_areas;
 
 use std::fs::File;
 use std::rc::Rc;

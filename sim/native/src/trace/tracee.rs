@@ -1,7 +1,6 @@
 //! One traced process, which is stopped except while the kernel runs a thread on it.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::AsRawFd;
@@ -20,6 +19,7 @@ use syscalls::Sysno;
 
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
+use super::vector_areas::{self, DISCARDED, VectorAreas};
 use super::{cpu, filter, memory_copy, memory_use, sys, vdso};
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
@@ -41,6 +41,8 @@ const TICK: Duration = Duration::from_millis(10);
 const HIDDEN_TRAPS_MAX: usize = 1_000_000;
 const CPUID: [u8; 2] = [0x0f, 0xa2];
 const AT_MINSIGSTKSZ: u64 = 51;
+const DATA: u64 = (libc::PROT_READ | libc::PROT_WRITE) as u64;
+const PRIVATE: u64 = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED) as u64;
 
 pub(super) struct Tracee {
     pub pid: Pid,
@@ -50,10 +52,7 @@ pub(super) struct Tracee {
     /// The registers with which calls are injected.
     injector: Registers,
     spin_limit: Duration,
-    /// The thread whose vector registers are in the process.
-    loaded: Cell<Option<ThreadId>>,
-    /// The vector registers of the other threads.
-    saved: RefCell<BTreeMap<ThreadId, Vec<u8>>>,
+    vectors: RefCell<VectorAreas>,
 }
 
 impl Tracee {
@@ -131,8 +130,7 @@ impl Tracee {
             image: Image::default(),
             injector: Registers::default(),
             spin_limit,
-            loaded: Cell::new(None),
-            saved: RefCell::default(),
+            vectors: RefCell::default(),
         };
         tracee.wait()?;
         Ok(tracee)
@@ -145,12 +143,12 @@ impl Tracee {
         let [a, b, c] = INJECTOR_CODE;
         ptrace::write(self.pid, entry, i32::from_le_bytes([a, b, c, 0]).into())?;
         self.injector = *start;
-        let data = (libc::PROT_READ | libc::PROT_WRITE) as u64;
+
         let shared = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
-        let private = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED) as u64;
+
         // The clock's file is the standard input.
-        self.inject(Sysno::mmap, [CLOCK_PAGE, PAGE, data, shared, 0, 0])??;
-        self.inject(Sysno::mmap, [VDSO_PAGE, 2 * PAGE, data, private, 0, 0])??;
+        self.inject(Sysno::mmap, [CLOCK_PAGE, PAGE, DATA, shared, 0, 0])??;
+        self.inject(Sysno::mmap, [VDSO_PAGE, 3 * PAGE, DATA, PRIVATE, 0, 0])??;
         self.write(VDSO_PAGE, &vdso::image())?;
         let code = (libc::PROT_READ | libc::PROT_EXEC) as u64;
         self.inject(Sysno::mprotect, [VDSO_PAGE, PAGE, code, 0, 0, 0])??;
@@ -401,19 +399,37 @@ impl Tracee {
         }
     }
 
-    /// Puts the vector registers of `thread` into the process.
-    fn load(&self, thread: ThreadId) -> nix::Result<()> {
-        let previous = self.loaded.replace(Some(thread));
-        if previous == Some(thread) {
-            return Ok(());
+    /// Puts the vector registers of `thread` into the CPU, or makes the thread do so when it continues from `next`.
+    fn load(&self, thread: ThreadId, next: Option<&mut Registers>) -> Result<(), RunnerError> {
+        let mut vectors = self.vectors.borrow_mut();
+        let (from, is_new) = match vectors.loaded.replace(thread) {
+            Some(previous) if previous == thread => return Ok(()),
+            Some(previous) => vectors.allocate(previous),
+            None => (DISCARDED, false),
+        };
+        if is_new {
+            self.allocate(
+                Sysno::mmap,
+                [vector_areas::address(from), PAGE, DATA, PRIVATE, 0, 0],
+            )??;
         }
-        let mut saved = self.saved.borrow_mut();
-        if let Some(previous) = previous {
-            sys::read_vector_state(self.pid, saved.entry(previous).or_default())?;
+        let areas = (from, vectors.release(thread).unwrap_or(from));
+        let assigned = vectors.assigned.remove(&thread);
+        if let Some(next) = next.filter(|it| assigned.is_none() && it.eflags & TRAP_FLAG == 0)
+            && let Some(detour) = vector_areas::detour(next, areas)
+        {
+            *next = detour;
+        } else if areas != (DISCARDED, DISCARDED) {
+            let breakpoint = INJECTOR + 2;
+            let stop = Registers {
+                rip: breakpoint,
+                rcx: breakpoint,
+                r11: 0,
+                ..self.injector
+            };
+            self.resume(&mut vector_areas::detour(&stop, areas).expect("`rcx` equals `rip`"))?;
         }
-        saved
-            .get(&thread)
-            .map_or(Ok(()), |state| sys::write_vector_state(self.pid, state))
+        Ok(assigned.map_or(Ok(()), |state| sys::write_vector_state(self.pid, &state))?)
     }
 }
 
@@ -445,7 +461,7 @@ impl AddressSpace for Tracee {
     }
 
     fn run(&self, thread: ThreadId, registers: &mut Registers) -> Result<Trap, RunnerError> {
-        self.load(thread)?;
+        self.load(thread, Some(registers))?;
         // A loop around `cpuid` must not escape the limit on spins.
         for _ in 0..HIDDEN_TRAPS_MAX {
             let trap = self.resume(registers)?;
@@ -461,17 +477,17 @@ impl AddressSpace for Tracee {
 
     fn vector_state(&self, thread: ThreadId) -> Result<Vec<u8>, RunnerError> {
         let mut state = Vec::new();
-        self.load(thread)?;
+        self.load(thread, None)?;
         sys::read_vector_state(self.pid, &mut state)?;
         Ok(state)
     }
 
     fn set_vector_state(&self, thread: ThreadId, state: Option<Vec<u8>>) {
-        self.loaded
-            .set(self.loaded.get().filter(|it| *it != thread));
-        let mut saved = self.saved.borrow_mut();
-        saved.remove(&thread);
-        saved.extend(state.map(|state| (thread, state)));
+        let mut vectors = self.vectors.borrow_mut();
+        vectors.loaded.take_if(|loaded| *loaded == thread);
+        vectors.release(thread);
+        vectors.assigned.remove(&thread);
+        vectors.assigned.extend(state.map(|state| (thread, state)));
     }
 
     fn map(
@@ -508,7 +524,7 @@ impl AddressSpace for Tracee {
 
     fn copy(&self, shared: &mut CopiedMemory) -> Result<Rc<dyn AddressSpace>, RunnerError> {
         let mut copy = memory_copy::copy(self, shared)?;
-        (copy.loaded, copy.saved) = (self.loaded.clone(), self.saved.clone());
+        copy.vectors = self.vectors.clone();
         Ok(Rc::new(copy))
     }
 
@@ -517,7 +533,7 @@ impl AddressSpace for Tracee {
         thread: ThreadId,
         registers: &mut Registers,
     ) -> Result<Option<Trap>, RunnerError> {
-        self.load(thread)?;
+        self.load(thread, None)?;
         // A step out of a skipped system call would end before any instruction.
         self.inject(Sysno::getpid, [0; 6])??;
         registers.orig_rax = u64::MAX;

@@ -11,6 +11,8 @@ pub(super) const SCRATCH_PAGE: u64 = VDSO_PAGE + PAGE;
 /// `syscall; int3`, with which the runner makes a call in the tracee.
 pub(super) const INJECTOR_CODE: [u8; 3] = [0x0f, 0x05, 0xcc];
 pub(super) const INJECTOR: u64 = VDSO_PAGE + 0x800;
+/// The code that swaps the vector registers of two threads.
+pub(super) const SWITCH: u64 = VDSO_PAGE + 0x840;
 
 // Offsets in the image.
 const DYNAMIC: u64 = 0x100;
@@ -98,4 +100,6 @@ pub(super) fn image() -> Record {
         .bytes(&code)
         .pad_to(INJECTOR - VDSO_PAGE)
         .bytes(&INJECTOR_CODE)
+        .pad_to(SWITCH - VDSO_PAGE)
+        .bytes(&super::vector_areas::code())
 }
