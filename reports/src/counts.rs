@@ -12,3 +12,17 @@ pub(crate) fn entry<'a, Count: Default>(
     }
     counts.get_mut(name).expect("just inserted")
 }
+
+/// Adds 1 to the counter of each of the sorted `names`, in one pass over the map.
+pub(crate) fn increment_sorted(counts: &mut BTreeMap<String, u64>, mut names: &[&String]) {
+    for (known, count) in &mut *counts {
+        if names.first() == Some(&known) {
+            *count += 1;
+            names = &names[1..];
+        }
+    }
+    // The pass stops counting at the first name that is new.
+    for name in names {
+        *entry(counts, name) += 1;
+    }
+}

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::counts::entry;
+use crate::counts::{entry, increment_sorted};
 use crate::fault_entry::FaultEntry;
 use crate::markers::setting_name;
 use crate::record::{Deliveries, RunRecord};
@@ -108,9 +108,7 @@ impl CoverageTally {
         kinds.sort_unstable();
         for (place, one) in kinds.iter().enumerate() {
             let met = entry(&mut self.fault_pairs, one);
-            kinds[place..]
-                .iter()
-                .for_each(|other| *entry(met, other) += 1);
+            increment_sorted(met, &kinds[place..]);
         }
         for (phase, kinds) in &record.cells {
             let cells = entry(&mut self.cells, phase);

@@ -262,6 +262,12 @@ pub trait Process {
         None
     }
 
+    /// Returns true only if [`membership`](Self::membership) would return `known`. The simulator then
+    /// skips that call, so an engine can implement this to avoid its allocations.
+    fn has_membership(&self, _known: &MemberStatus) -> bool {
+        false
+    }
+
     /// Returns the answer to the membership change or version raise of the last step, or `None` to
     /// skip the `operator` check. If a transfer is reported as refused, a script repeats it.
     ///

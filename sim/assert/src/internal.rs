@@ -62,6 +62,8 @@ pub struct KnobValues(Rc<Vec<KnobSetting>>);
 thread_local! {
     /// Weak, so that code between two runs gets the defaults.
     static VALUES: RefCell<Weak<Vec<KnobSetting>>> = const { RefCell::new(Weak::new()) };
+    /// Each knob that has a value sets the bit of its position, modulo 128. The others need no lookup.
+    static DRAWN: Cell<u128> = const { Cell::new(0) };
     /// The replica that runs, and the number of its earlier boots.
     static REPLICA: Cell<Option<(usize, usize)>> = const { Cell::new(None) };
     static REACHED: RefCell<Vec<usize>> = const { RefCell::new(Vec::new()) };
@@ -69,9 +71,10 @@ thread_local! {
 
 /// Calls `work` with every knob at its default, for a result that outlives the current run.
 pub fn with_defaults<T>(work: impl FnOnce() -> T) -> T {
-    let values = VALUES.take();
+    let (values, drawn) = (VALUES.take(), DRAWN.take());
     let result = work();
     VALUES.set(values);
+    DRAWN.set(drawn);
     result
 }
 
@@ -87,6 +90,12 @@ impl KnobValues {
         VALUES.with_borrow_mut(|active| {
             if active.as_ptr() != Rc::as_ptr(&self.0) {
                 *active = Rc::downgrade(&self.0);
+                let drawn = self
+                    .0
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, it)| it.shared.is_some() || !it.by_replica.is_empty());
+                DRAWN.set(drawn.fold(0, |bits, (index, _)| bits | 1 << (index % 128)));
                 REACHED.with_borrow_mut(Vec::clear);
             }
         });
@@ -125,7 +134,13 @@ impl Knob {
         }
     }
 
+    #[inline]
     pub(crate) fn value(&self) -> Option<u64> {
+        let bit = self.index.load(Ordering::Relaxed) % 128;
+        (DRAWN.get() >> bit & 1 == 1).then(|| self.look_up())?
+    }
+
+    fn look_up(&self) -> Option<u64> {
         let values = VALUES.try_with(|active| active.borrow().upgrade()).ok()??;
         let setting = &values[self.index.load(Ordering::Relaxed)];
         let own = REPLICA.get().and_then(|(replica, boots)| {

@@ -455,6 +455,10 @@ impl Process for Replica {
         self.engine.membership()
     }
 
+    fn has_membership(&self, known: &MemberStatus) -> bool {
+        self.engine.has_membership(known)
+    }
+
     fn command_result(&self) -> Option<CommandResult> {
         self.engine.command_result()
     }

@@ -540,6 +540,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
         operator::status(&self.node)
     }
 
+    fn has_membership(&self, known: &MemberStatus) -> bool {
+        operator::has_status(&self.node, known)
+    }
+
     fn command_result(&self) -> Option<CommandResult> {
         self.command_result.map(operator::result)
     }

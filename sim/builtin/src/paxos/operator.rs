@@ -85,18 +85,43 @@ pub(super) fn status<M: StreamingStateMachine, P: Probe>(
         members(&membership.voters),
         members(&membership.learners),
     );
-    let standing = match node.standing()? {
-        engine::Standing::Voter => Standing::Voter,
-        engine::Standing::Learner => Standing::Learner,
-        engine::Standing::Leaving => Standing::Leaving,
-        engine::Standing::Removed => Standing::Removed,
-        _ => Standing::Joining,
-    };
+    let standing = standing(node.standing()?);
     let progress = node.change_progress()?;
     let mut status = MemberStatus::new(member(node.member_id()?), standing, configuration);
     status.is_changing = progress == ChangeProgress::Proposed;
     status.is_complete = progress == ChangeProgress::Complete;
     Some(status)
+}
+
+/// Compares [`status`] with `known`, without an allocation.
+pub(super) fn has_status<M: StreamingStateMachine, P: Probe>(
+    node: &EngineNode<M, P>,
+    known: &MemberStatus,
+) -> bool {
+    let (Some(membership), Some(progress)) = (node.membership(), node.change_progress()) else {
+        return false;
+    };
+    let are_equal = |ids: &[MemberId], known: &[Member]| {
+        ids.iter().copied().map(member).eq(known.iter().copied())
+    };
+    known.configuration.epoch == membership.epoch
+        && known.configuration.version == versions::of_membership(membership)
+        && are_equal(&membership.voters, &known.configuration.voters)
+        && are_equal(&membership.learners, &known.configuration.learners)
+        && Some(known.member) == node.member_id().map(member)
+        && Some(known.standing) == node.standing().map(standing)
+        && known.is_changing == (progress == ChangeProgress::Proposed)
+        && known.is_complete == (progress == ChangeProgress::Complete)
+}
+
+const fn standing(standing: engine::Standing) -> Standing {
+    match standing {
+        engine::Standing::Voter => Standing::Voter,
+        engine::Standing::Learner => Standing::Learner,
+        engine::Standing::Leaving => Standing::Leaving,
+        engine::Standing::Removed => Standing::Removed,
+        _ => Standing::Joining,
+    }
 }
 
 fn member(id: MemberId) -> Member {

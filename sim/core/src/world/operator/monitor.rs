@@ -234,8 +234,13 @@ impl MembershipMonitor {
         node: Node,
         process: Option<&dyn Process>,
     ) -> StatusChange {
-        let status = process.and_then(|process| process.membership());
         let view = self.view_mut(node);
+        let changed = process.filter(|process| {
+            view.status
+                .as_ref()
+                .is_none_or(|known| !process.has_membership(known))
+        });
+        let status = changed.and_then(|process| process.membership());
 
         let Some(status) = status.filter(|status| view.status.as_ref() != Some(status)) else {
             return StatusChange::default();
