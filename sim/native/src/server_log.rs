@@ -44,7 +44,7 @@ pub(crate) fn observations(
     let reached = file
         .milestones
         .iter()
-        .filter(|(_, pattern)| pattern.0.is_match(line));
+        .filter(|(_, pattern)| matches(&pattern.0, line));
     reached
         .map(|(name, _)| Observation::AssertionEvaluated(AssertionKind::Sometimes, name, Ok(())))
         .chain(error)
@@ -63,10 +63,7 @@ impl Role {
     /// Returns the role that `line` announces. `time` stands in for a term that the pattern does not capture.
     pub fn announced_by(line: &str, patterns: &LeaderPatterns, time: u64) -> Option<Self> {
         let term = |pattern: &Pattern| {
-            let groups = pattern
-                .0
-                .is_match(line)
-                .then(|| pattern.0.captures(line))??;
+            let groups = matches(&pattern.0, line).then(|| pattern.0.captures(line))??;
             let numbers = groups
                 .iter()
                 .skip(1)
@@ -205,6 +202,19 @@ pub(crate) fn printable(bytes: &[u8]) -> String {
         .replace(char::is_control, " ")
 }
 
+/// Looks for the pattern's leading words first. Most lines lack them, and `regex_lite` has no such shortcut.
+fn matches(pattern: &Regex, line: &str) -> bool {
+    let text = pattern.as_str();
+    let is_literal = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b' ';
+    // A repetition may follow the last character.
+    let required = &text[..text
+        .bytes()
+        .take_while(is_literal)
+        .count()
+        .saturating_sub(1)];
+    (text.contains('|') || line.contains(required)) && pattern.is_match(line)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -227,6 +237,20 @@ mod tests {
             let mut log = ServerLog::default();
             log.push(output.as_bytes());
             assert_eq!(log.cause(), cause);
+        }
+    }
+
+    #[test]
+    fn the_shortcut_changes_no_match() {
+        for pattern in ["ab c", "abc?", "abx*c", "xy|c", "(?i)AB", "ab{0}", "aé", ""] {
+            let regex = Regex::new(pattern).unwrap();
+            for line in ["", "a", "ab", "abc", "ab c", "aé"] {
+                assert_eq!(
+                    matches(&regex, line),
+                    regex.is_match(line),
+                    "{pattern} {line}"
+                );
+            }
         }
     }
 }
