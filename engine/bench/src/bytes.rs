@@ -45,11 +45,11 @@ impl Files {
                 data,
             } => {
                 let bytes = self.0.get_mut(&name).ok_or(DiskError::NotFound)?;
-                let (start, end) = (size(offset), size(offset) + data.len());
-                if bytes.len() < end {
-                    bytes.resize(end, 0);
-                }
-                bytes[start..end].copy_from_slice(&data);
+                let start = size(offset);
+                bytes.resize(bytes.len().max(start), 0);
+                let (inside, beyond) = data.split_at(data.len().min(bytes.len() - start));
+                bytes[start..][..inside.len()].copy_from_slice(inside);
+                bytes.extend_from_slice(beyond);
             }
             DiskOp::Truncate { file: name, length } => self
                 .0

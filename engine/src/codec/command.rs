@@ -112,7 +112,8 @@ pub fn commands(value: &Value) -> impl Iterator<Item = Command<'_>> {
     })
 }
 
-#[inline]
+// Inlined into `validate`, this only checks bounds and builds no command.
+#[inline(always)]
 fn command<'a>(from: &mut Reader<'a>) -> Result<Command<'a>, Malformed> {
     match from.u8()? {
         REGISTER => Ok(Command::Register {

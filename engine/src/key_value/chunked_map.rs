@@ -69,12 +69,21 @@ impl ChunkedMap {
         });
         let chunk = &mut self.chunks[index];
         let (page, overridden) = chunk.page_to_write();
-        let place = page.find(prefix, key);
-        let old = place.ok().map(|at| page.get(at));
-        let old =
-            old.or_else(|| overridden.and_then(|it| Some(it.get(it.find(prefix, key).ok()?))));
+        let found = page.lookup(prefix, key);
+        let old = found
+            .ok()
+            .or_else(|| overridden?.lookup(prefix, key).ok())
+            .map(|(_, old)| old);
         let (old_size, stored) = (old.map(|old| old.entry().size()), replace(old));
-        page.put(place, prefix, stored);
+        match (found, stored) {
+            (Ok((at, Stored::Plain(old))), Stored::Plain(new))
+                if old.value.len() == new.value.len()
+                    && old.metadata.len() == new.metadata.len() =>
+            {
+                page.overwrite(at, new)
+            }
+            _ => page.put(found.map(|(at, _)| at), prefix, stored),
+        }
         chunk.len += usize::from(old_size.is_none());
         chunk.size = chunk.size + stored.entry().size() - old_size.unwrap_or(0);
         self.split(index);
@@ -138,13 +147,18 @@ impl ChunkedMap {
     }
 
     /// Splits a chunk until its parts are within the limits.
-    #[inline]
+    #[inline(always)]
     fn split(&mut self, index: usize) {
-        let chunk = &mut self.chunks[index];
-        if (MAX_CHUNK_ENTRIES.is_exceeded_by(chunk.len)
-            || MAX_CHUNK_BYTES.is_exceeded_by(chunk.size))
-            && let Some(upper) = chunk.split_off_half()
+        let chunk = &self.chunks[index];
+        if MAX_CHUNK_ENTRIES.is_exceeded_by(chunk.len) || MAX_CHUNK_BYTES.is_exceeded_by(chunk.size)
         {
+            self.split_oversized(index);
+        }
+    }
+
+    #[cold]
+    fn split_oversized(&mut self, index: usize) {
+        if let Some(upper) = self.chunks[index].split_off_half() {
             self.bounds.insert(index + 1, upper.base.prefix(0));
             self.chunks.insert(index + 1, upper);
             self.split(index + 1);
@@ -167,7 +181,7 @@ impl Chunk {
     #[inline]
     fn get(&self, prefix: Prefix, key: &[u8]) -> Option<Stored<'_>> {
         let mut pages = self.changed.iter().chain([&self.base]);
-        pages.find_map(|page| Some(page.get(page.find(prefix, key).ok()?)))
+        pages.find_map(|page| Some(page.lookup(prefix, key).ok()?.1))
     }
 
     fn iter(&self) -> impl Iterator<Item = (Prefix, Stored<'_>)> {
@@ -207,6 +221,7 @@ impl Chunk {
     }
 
     /// Moves the changed entries into a base that is not shared, and returns that.
+    #[inline(always)]
     fn merged(&mut self) -> &mut Page {
         let base = Arc::make_mut(&mut self.base);
         if let Some(changed) = self.changed.take() {

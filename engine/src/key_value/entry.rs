@@ -26,11 +26,13 @@ impl<'a> Entry<'a> {
     }
 
     /// Returns the entry's term in the store's digest.
+    #[inline(always)]
     pub(super) fn digest(&self, key_hash: u64) -> u64 {
         self.finish_digest(key_hash, whole_words(START, self.value))
     }
 
     /// Computes the digest from the hash of the value's complete words, and its remaining bytes.
+    #[inline(always)]
     fn finish_digest(&self, key_hash: u64, (words, rest): (u64, u64)) -> u64 {
         let value = mix(step(words, rest).wrapping_add(self.value.len() as u64));
         let pair = mix(key_hash.rotate_left(32) ^ value);

@@ -51,7 +51,7 @@ impl<'a> Stored<'a> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn digest(self, key_hash: u64) -> u64 {
         match self {
             Self::Plain(entry) => entry.digest(key_hash),
@@ -93,14 +93,32 @@ impl Page {
     /// Returns the index of `key`, or as the error the index at which to insert it.
     #[inline]
     pub(super) fn find(&self, prefix: Prefix, key: &[u8]) -> Result<usize, usize> {
-        let mut low = self.count_below(prefix);
+        self.lookup(prefix, key).map(|(at, _)| at)
+    }
+
+    /// Like [`find`](Self::find), and also returns the entry.
+    #[inline(always)]
+    pub(super) fn lookup(&self, prefix: Prefix, key: &[u8]) -> Result<(usize, Stored<'_>), usize> {
+        let low = self.count_below(prefix);
         if self.slots.get(low).is_none_or(|it| it.prefix != prefix) {
             return Err(low);
         }
         // Usually only one key has this prefix.
-        if self.get(low).entry().key == key {
-            return Ok(low);
+        let first = self.get(low);
+        if first.entry().key == key {
+            return Ok((low, first));
         }
+        self.find_in_collision(low, prefix, key)
+            .map(|at| (at, self.get(at)))
+    }
+
+    #[cold]
+    fn find_in_collision(
+        &self,
+        mut low: usize,
+        prefix: Prefix,
+        key: &[u8],
+    ) -> Result<usize, usize> {
         let mut high = self.slots.partition_point(|slot| slot.prefix <= prefix);
         let wanted = (hash(key), key);
         while low < high {
@@ -115,7 +133,7 @@ impl Page {
         Err(low)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, at: usize) -> Stored<'_> {
         match &self.bytes[self.start(at)..self.start(at + 1)] {
             [key, metadata, rest @ ..] => {
@@ -135,6 +153,17 @@ impl Page {
     pub(super) fn unshared_large(&mut self, at: usize) -> Option<&mut LargeEntry> {
         let index = self.is_large(at).then(|| self.large_before(at))?;
         Arc::get_mut(&mut self.large[index])
+    }
+
+    /// Overwrites the small entry at `at` with one of the same key and the same lengths.
+    #[inline]
+    pub(super) fn overwrite(&mut self, at: usize, entry: Entry<'_>) {
+        let end = self.slots[at].end as usize;
+        let value = end - entry.value.len();
+        self.bytes[value..end].copy_from_slice(entry.value);
+        if !entry.metadata.is_empty() {
+            self.bytes[value - entry.metadata.len()..value].copy_from_slice(entry.metadata);
+        }
     }
 
     /// Inserts an entry, or replaces the one that has its key. `place` comes from [`find`](Self::find).

@@ -30,6 +30,16 @@ fn ranges(founders: u8) -> [Range<usize>; 2] {
     [96..128, FounderDisks::end(founders)..504]
 }
 
+/// Returns the parts of a ledger that fit in those ranges, each with its place there.
+fn parts(founders: u8) -> [(Range<usize>, Range<usize>); 2] {
+    let mut end = 0;
+    ranges(founders).map(|range| {
+        let (start, length) = (end, range.len().min(BYTES - end));
+        end += length;
+        (start..end, range.start..range.start + length)
+    })
+}
+
 impl BootLedger {
     pub(crate) const EMPTY: Self = Self([0; BYTES]);
 
@@ -69,15 +79,15 @@ impl BootLedger {
     }
 
     pub(crate) fn put(&self, sector: &mut [u8], founders: u8) {
-        for (at, byte) in ranges(founders).into_iter().flatten().zip(self.0) {
-            sector[at] = byte;
+        for (own, stored) in parts(founders) {
+            sector[stored].copy_from_slice(&self.0[own]);
         }
     }
 
     pub(crate) fn read(sector: &[u8], founders: u8) -> Self {
         let mut ledger = Self::EMPTY;
-        for (at, byte) in ranges(founders).into_iter().flatten().zip(&mut ledger.0) {
-            *byte = sector[at];
+        for (own, stored) in parts(founders) {
+            ledger.0[own].copy_from_slice(&sector[stored]);
         }
         ledger
     }

@@ -4,7 +4,7 @@
 //! that it can test a full disk for new space without writing much.
 
 use synod_assert::{Limit, limit};
-use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use crate::config::SECTOR;
 use crate::log::backoff::Backoff;
@@ -32,6 +32,8 @@ pub(crate) struct Reserve {
     target_bytes: u64,
     /// The length of the next write.
     step_bytes: u64,
+    /// The data of the last write, which further writes of the same growth share.
+    zeros: Bytes,
     /// The next operation, which is retried until it succeeds.
     step: Step,
     running: Option<OpId>,
@@ -59,6 +61,7 @@ impl Reserve {
             written_bytes: 0,
             target_bytes: 0,
             step_bytes: STEP_BYTES.get(),
+            zeros: Bytes::default(),
             step: found.map_or(Step::Create, |_| Step::Measure),
             running: None,
             backoff: Backoff::default(),
@@ -125,6 +128,9 @@ impl Reserve {
                 (self.held_bytes, self.step) = (self.written_bytes, Step::Write);
                 self.step_bytes = STEP_BYTES.get().min(2 * self.step_bytes);
                 self.backoff.reset();
+                if self.held_bytes >= self.target_bytes {
+                    self.zeros = Bytes::default();
+                }
             }
             (Step::Write | Step::Sync, Err(DiskError::NoSpace)) => {
                 let half = (self.written_bytes - self.held_bytes) / 2;
@@ -169,10 +175,13 @@ impl Reserve {
                     .cap(self.target_bytes - self.held_bytes)
                     .min(self.step_bytes);
                 self.written_bytes = self.held_bytes + length;
+                if self.zeros.len() as u64 != length {
+                    self.zeros = std::iter::repeat_n(0, length as usize).collect();
+                }
                 DiskOp::Write {
                     file,
                     offset: self.held_bytes,
-                    data: vec![0; length as usize].into(),
+                    data: self.zeros.clone(),
                 }
             }
             Step::Sync => DiskOp::Sync(file),

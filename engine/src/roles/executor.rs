@@ -118,6 +118,7 @@ impl Session {
     }
 
     /// Caches a reply, and returns the reply that it replaces.
+    #[inline]
     fn cache_reply(&mut self, sequence: Sequence, answer: CachedReply) -> Option<CachedReply> {
         self.bytes += answer.result.len();
         let old = self.replies.insert(sequence, answer);
@@ -126,6 +127,7 @@ impl Session {
     }
 
     /// Drops the replies below `sequence`, which the client has acknowledged.
+    #[inline]
     fn drop_replies_below(&mut self, sequence: Sequence) {
         while self
             .replies
