@@ -225,6 +225,7 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
         synod_step(build, "crash-points-pmem", "crash-points pmem/crash-points"),
         xtask("compare-profiles"),
         xtask("harness-template"),
+        xtask("instructions"),
         xtask("check-api"),
         xtask("check-install"),
         Step::new(

@@ -8,7 +8,8 @@ use clap::{Args, Parser};
 use crate::cargo::DevBuild;
 use crate::{
     bench_server, browser, check_api, check_install, ci, compare_profiles, conformance, coverage,
-    harness_template, pgo, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
+    harness_template, instructions, pgo, real_bugs, run_in_workspace, subjects, textbook_bugs,
+    tidy,
 };
 
 /// Development commands.
@@ -55,6 +56,8 @@ enum Task {
     RealBugs(real_bugs::Arguments),
     /// Measure the speed of the simulator, the checker and the engine
     Bench(Forwarded),
+    /// Count the instructions of the engine, the simulator and synod-kv, and fail if they have risen
+    Instructions(instructions::Arguments),
     /// Measure synod-kv, or check it under kills and upgrades
     BenchServer(Forwarded),
     /// Build `synod` with profile-guided optimisation (about 20 minutes) and print its folder
@@ -86,7 +89,8 @@ pub fn main() -> ExitCode {
         Task::Coverage(arguments) => coverage::run(root, &arguments),
         Task::RealBugs(arguments) => real_bugs::run(root, &arguments),
         Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
-        Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
+        Task::Instructions(arguments) => instructions::run(root, &arguments),
+        Task::Dist => pgo::build("synod").map(|folder| println!("{}", folder.display())),
         Task::Bless(_)
         | Task::CheckIsolation(_)
         | Task::PublishedBugs(_)

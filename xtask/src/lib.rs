@@ -15,6 +15,7 @@ mod compare_profiles;
 mod conformance;
 mod coverage;
 mod harness_template;
+mod instructions;
 mod llvm;
 pub mod pgo;
 pub mod process;

@@ -28,17 +28,17 @@ const LAYOUT_FLAGS: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x8
     &[]
 };
 
-/// Builds `synod` and `xtask-sim` with profile-guided optimisation, and returns their folder.
+/// Builds `synod` or `xtask-sim` with profile-guided optimisation, and returns its folder.
 ///
 /// # Errors
 /// A build or the training run failed, or the toolchain has no `llvm-profdata`.
-pub fn build() -> Result<PathBuf> {
+pub fn build(program: &str) -> Result<PathBuf> {
     let profdata = llvm::tool("llvm-profdata")?;
     let folder = workspace::root().join("target").join(FOLDER);
     let (counts, profile) = (folder.join("counts"), folder.join("profile"));
     eprintln!("building the instrumented program");
     let generate = format!("-Cprofile-generate={}", counts.display());
-    let instrumented = compile(&folder.join("instrumented"), &["xtask-sim"], &[&generate])?;
+    let instrumented = compile(&folder.join("instrumented"), "xtask-sim", &[&generate])?;
     let instrumented = instrumented.join("xtask-sim");
     // A profile that is newer than the instrumented program is still valid.
     if modified(&profile) < modified(&instrumented) {
@@ -48,21 +48,28 @@ pub fn build() -> Result<PathBuf> {
         let merge = ["merge", "--output"];
         stdout(Command::new(profdata).args(merge).args([&profile, &counts]))?;
     }
-    eprintln!("building the optimised programs");
+    eprintln!("building the optimised program");
     let use_profile = format!("-Cprofile-use={}", profile.display());
     let flags = [&[use_profile.as_str()], LAYOUT_FLAGS].concat();
-    compile(&folder, &["synod", "xtask-sim"], &flags)
+    compile(&folder, program, &flags)
 }
 
-/// Builds `programs` with these compiler flags and returns their folder. Passes `--target`, because
+/// Builds `program` with these compiler flags and returns its folder. Passes `--target`, because
 /// without it cargo also applies the flags to build scripts and macros.
-fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf> {
+fn compile(target_dir: &Path, program: &str, flags: &[&str]) -> Result<PathBuf> {
     let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
     stdout(
         cargo::command()
-            .args(["build", "--quiet", "--release", "--target", &host])
+            .args([
+                "build",
+                "--quiet",
+                "--locked",
+                "--release",
+                "--target",
+                &host,
+            ])
             .args(["--package", "synod-sim", "--package", "xtask-sim"])
-            .args(programs.iter().flat_map(|program| ["--bin", program]))
+            .args(["--bin", program])
             .arg("--target-dir")
             .arg(target_dir)
             .env("CARGO_INCREMENTAL", "0")

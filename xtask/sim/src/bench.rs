@@ -70,7 +70,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
         let program = if arguments.no_pgo {
             build_release()?
         } else {
-            pgo::build()?.join("xtask-sim")
+            pgo::build("xtask-sim")?.join("xtask-sim")
         };
         return rerun_in(&program);
     }
