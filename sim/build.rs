@@ -1,4 +1,4 @@
-//! Embeds the scenarios and the build identity: the commit, and a hash of the sources that a run
+//! Embeds the scenarios, the server files and the build identity: the commit, and a hash of the sources that a run
 //! depends on.
 //!
 //! Digests are comparable only between builds with the same hash. The hash covers the sources and
@@ -21,6 +21,7 @@ fn main() {
     let crate_dir = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("set by cargo"));
     let root = crate_dir.parent().unwrap_or(&crate_dir);
     embed_scenarios(&crate_dir.join("library"));
+    embed_servers(&crate_dir.join("subjects"));
     let paths = sources(root, &crate_dir);
     let mut files = Vec::new();
     for path in paths.iter().filter(|path| path.exists()) {
@@ -92,12 +93,46 @@ fn embed_scenarios(folder: &Path) {
         let is_hidden = name.split(['/', '\\']).any(|part| part.starts_with('.'));
         (!is_hidden).then(|| (name.replace('\\', "/"), file.clone()))
     };
-    let mut scenarios: Vec<_> = files.iter().filter_map(named).collect();
-    scenarios.sort();
+    let scenarios: Vec<_> = files.iter().filter_map(named).collect();
+    write_list("scenarios.rs", scenarios);
+}
+
+/// Writes `servers.rs`, a list of the path and the text of each server file and of the files that it uses.
+fn embed_servers(subjects: &Path) {
+    let entries = |folder: &Path| {
+        fs::read_dir(folder)
+            .expect("the package has this folder")
+            .flatten()
+            .map(|it| it.path())
+    };
+    let mut files = Vec::new();
+    for folder in entries(subjects)
+        .filter(|it| it.join("server.toml").exists() || it.ends_with("client-lines"))
+    {
+        for file in entries(&folder) {
+            let name = file
+                .strip_prefix(subjects)
+                .unwrap_or(&file)
+                .to_string_lossy()
+                .replace('\\', "/");
+            if ["/server.toml", "/known.toml", ".py", ".sh", ".txt"]
+                .iter()
+                .any(|end| name.ends_with(end))
+            {
+                println!("cargo:rerun-if-changed={}", file.display());
+                files.push((name, file));
+            }
+        }
+    }
+    write_list("servers.rs", files);
+}
+
+fn write_list(list: &str, mut files: Vec<(String, PathBuf)>) {
+    files.sort();
     let entry = |(name, file): &(String, PathBuf)| format!("({name:?}, include_str!({file:?})),\n");
-    let entries: String = scenarios.iter().map(entry).collect();
+    let entries: String = files.iter().map(entry).collect();
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("set by cargo"));
-    fs::write(out.join("scenarios.rs"), format!("&[\n{entries}]")).expect("OUT_DIR is writable");
+    fs::write(out.join(list), format!("&[\n{entries}]")).expect("OUT_DIR is writable");
 }
 
 /// Appends all files at or below `path` to `files`.

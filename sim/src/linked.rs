@@ -3,6 +3,7 @@
 //! Both change often. Submitting them at link time avoids rebuilding those crates, and also works
 //! for programs that call the simulator without going through [`main_with`](crate::main_with).
 
+use synod_cli::internal::EmbeddedServers;
 use synod_scenario::embedded::{EmbeddedLibrary, Files};
 use synod_sweep::build::BuildInfo;
 
@@ -37,4 +38,8 @@ mod tests {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
         assert_eq!(embedded::files(), embedded::read_for_tests(folder));
     }
+}
+
+inventory::submit! {
+    EmbeddedServers(include!(concat!(env!("OUT_DIR"), "/servers.rs")))
 }

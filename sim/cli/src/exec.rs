@@ -13,7 +13,7 @@ use synod_adapter::{Subject, catalog};
 use synod_external::Engine;
 
 use crate::terminal::CommandError;
-use crate::{Command, server_file, terminal, units};
+use crate::{Command, built_in_servers, server_file, terminal, units};
 
 /// The default of `--step-timeout`.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -27,8 +27,8 @@ pub(crate) struct ExecOptions {
     /// (see `synod new-harness --lang`)
     #[arg(long, global = true, env = "SYNOD_EXEC", value_name = "COMMAND", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
     exec: Option<String>,
-    /// Test the unmodified Linux server that this file describes (see `synod new-harness
-    /// --server-file`)
+    /// Test the unmodified Linux server that this file describes, or a built-in one such as `etcd` (see
+    /// `synod new-harness --help`)
     #[arg(long, global = true, env = "SYNOD_SERVER", value_name = "FILE", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
     server: Option<String>,
     /// With --exec, report a hang if a replica takes this long for one step. With --server or `run`, stop if a
@@ -53,7 +53,7 @@ impl ExecOptions {
             (None, Some(file)) => {
                 SERVER.get_or_init(|| (file.clone(), step_timeout));
                 server_file::install(
-                    file.as_ref(),
+                    &built_in_servers::locate(file).map_err(CommandError::usage)?,
                     step_timeout,
                     !matches!(command, Command::Worker),
                 )

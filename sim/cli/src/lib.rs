@@ -54,6 +54,7 @@ use synod_sweep::build::{self, BuildInfo};
 
 mod bench;
 mod bugs;
+mod built_in_servers;
 pub mod check_history;
 mod crash_points;
 mod diff;
@@ -65,9 +66,12 @@ mod explain;
 mod export;
 mod failure_summary;
 mod gdb;
+mod help;
 mod history_source;
 mod hunt;
 mod inspect;
+#[doc(hidden)]
+pub mod internal;
 mod interrupt;
 mod merge;
 mod new_harness;
@@ -118,6 +122,7 @@ use synod_adapter::process::Subject;
 #[command(after_help = "\
 Examples:
   synod sweep                                   run 2,000 seeds of the default scenario suite
+  synod sweep --server etcd --seeds 0..20       test the etcd on your PATH, or name a server file
   synod sweep --bug accept-below-promise        inject a bug and see the checks catch it
   synod replay safety/stale-read --seed 7 -v    print the event log of one run
   synod new-harness my-engine                   start testing your own engine
@@ -291,8 +296,10 @@ fn definition() -> clap::Command {
         .help("The weights of the default suite")
         .num_args(1..)
         .value_parser(clap::value_parser!(u32));
-    ExecOptions::augment_args(Cli::command().subcommand(run::RunArgs::command().display_order(5)))
-        .mut_subcommand("worker", |it| it.arg(weights))
+    ExecOptions::augment_args(help::with_groups(
+        Cli::command().subcommand(run::RunArgs::command()),
+    ))
+    .mut_subcommand("worker", |it| it.arg(weights))
 }
 
 /// A parsed command line. [`Command`] is exhaustive, so it lacks the later subcommands.

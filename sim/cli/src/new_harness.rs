@@ -3,11 +3,13 @@
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
 use synod_adapter::catalog;
 use synod_sweep::build;
 use synod_sweep::outputs::resolve;
 
+use crate::built_in_servers;
 use crate::exit;
 use crate::terminal::{fail, print, print_stderr, shell_quote};
 
@@ -36,11 +38,14 @@ pub struct NewHarnessArgs {
     /// Write a server file for an unmodified Linux program, in place of an engine
     #[arg(long, conflicts_with_all = ["lang", "state_machine"])]
     server_file: bool,
+    /// Start the server file from this built-in one
+    #[arg(long, requires = "server_file", value_name = "SERVER", value_parser = PossibleValuesParser::new(built_in_servers::names()))]
+    from: Option<String>,
     /// The folder to create, which must not exist [default: ./NAME]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
-    /// Depend on this checkout of Synod, or its package synod-sim [default: the git revision,
-    /// version or checkout that this program was built from]
+    /// Depend on this checkout of Synod, or its package synod-sim [default: `synod-sources` beside this
+    /// program, or else the git revision, version or checkout that this program was built from]
     #[arg(long, env = "SYNOD_SOURCES", value_name = "DIR")]
     sources: Option<PathBuf>,
 }
@@ -319,7 +324,9 @@ enum GenerateError {
          name the clone with --sources"
     )]
     UnknownGitUrl,
-    #[error("the package synod-sim is not in {0}: name a checkout with --sources")]
+    #[error(
+        "the package synod-sim is not in {0}: name a checkout, or an archive's synod-sources, with --sources"
+    )]
     NoPackage(PathBuf),
     #[error("cannot write {0}: {1}")]
     Write(PathBuf, std::io::Error),
@@ -329,7 +336,7 @@ enum GenerateError {
 fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), GenerateError> {
     let folder = new_folder(arguments)?;
     let sweep = match arguments.lang {
-        _ if arguments.server_file => generate_server_file(&arguments.name, &folder),
+        _ if arguments.server_file => generate_server_file(arguments, &folder),
         Language::Rust => generate_package(arguments, &folder),
         Language::Python => generate_program(&arguments.name, &PYTHON, &folder),
         Language::Go => generate_program(&arguments.name, &GO, &folder),
@@ -362,12 +369,20 @@ fn new_folder(arguments: &NewHarnessArgs) -> Result<PathBuf, GenerateError> {
 }
 
 /// Writes a server file with its schema, and returns the command that sweeps it.
-fn generate_server_file(name: &str, folder: &Path) -> Result<String, GenerateError> {
+fn generate_server_file(
+    arguments: &NewHarnessArgs,
+    folder: &Path,
+) -> Result<String, GenerateError> {
     let file = folder.join("server.toml");
-    write(
-        &file,
-        &include_str!("../template/server.toml").replace("NAME", name),
-    )?;
+    let name = &arguments.name;
+    match &arguments.from {
+        Some(server) => built_in_servers::copy(server, name, folder)
+            .map_err(|error| GenerateError::Write(folder.to_owned(), error))?,
+        None => write(
+            &file,
+            &include_str!("../template/server.toml").replace("NAME", name),
+        )?,
+    }
     if let Ok(schema) = crate::server_file::SCHEMA {
         write(&folder.join("server-v1.json"), schema)?;
     }
@@ -398,10 +413,19 @@ fn generate_program(
     Ok(format!("{build}synod sweep --exec {exec} --seeds 0..100"))
 }
 
+/// Returns the sources that the archive of a release has beside this program.
+fn sources_of_archive() -> Option<PathBuf> {
+    let program = std::env::current_exe().ok()?.canonicalize().ok()?;
+    Some(program.with_file_name("synod-sources")).filter(|it| it.is_dir())
+}
+
 /// Writes a Cargo package, and returns the command that sweeps it.
 fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String, GenerateError> {
-    let (name, sources) = (&arguments.name, arguments.sources.as_deref());
-    let dependency = Dependency::choose(sources, build::info().built_from, folder)?;
+    let (name, sources) = (
+        &arguments.name,
+        arguments.sources.clone().or_else(sources_of_archive),
+    );
+    let dependency = Dependency::choose(sources.as_deref(), build::info().built_from, folder)?;
     let synod = dependency.to_toml();
     let [engine, host] = ["engine", "engine/host"].map(|it| dependency.source_of(it));
     let (files, placeholder, command) = match arguments.state_machine {

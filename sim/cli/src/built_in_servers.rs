@@ -1,0 +1,93 @@
+//! The server files that are built in. They are unpacked before use, because they run scripts from their folder.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::internal::EmbeddedServers;
+
+/// The folder of the Python module that several clients import.
+const LIBRARY: &str = "client-lines";
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LocateError {
+    #[error("`{0}` is neither a file nor a built-in server; those are {known}", known = names().join(", "))]
+    Unknown(String),
+    #[error(
+        "cannot unpack the built-in servers into {0}: {1}; set XDG_CACHE_HOME to a writable folder"
+    )]
+    Unpack(PathBuf, io::Error),
+}
+
+fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
+    inventory::iter::<EmbeddedServers>().flat_map(|it| it.0.iter().copied())
+}
+
+pub(crate) fn names() -> Vec<&'static str> {
+    let mut names =
+        Vec::from_iter(files().filter_map(|(path, _)| path.strip_suffix("/server.toml")));
+    names.sort_unstable();
+    names
+}
+
+/// Returns the file that the argument of `--server` means. An existing file takes precedence.
+pub(crate) fn locate(argument: &str) -> Result<PathBuf, LocateError> {
+    if argument.contains(['/', '.']) || Path::new(argument).is_file() {
+        return Ok(argument.into());
+    }
+    if !names().contains(&argument) {
+        return Err(LocateError::Unknown(argument.to_owned()));
+    }
+    let cache = env::var_os("XDG_CACHE_HOME")
+        .map(PathBuf::from)
+        .filter(|it| it.is_absolute());
+    let cache = cache.unwrap_or_else(|| env::home_dir().unwrap_or_default().join(".cache"));
+    let content = String::from_iter(files().flat_map(|(path, text)| [path, text]));
+    let folder = cache.join(format!(
+        "synod/servers/{:016x}",
+        xxh3_64(content.as_bytes())
+    ));
+    let unpacked = files().try_for_each(|(path, text)| write(&folder.join(path), text));
+    unpacked.map_err(|error| LocateError::Unpack(folder.clone(), error))?;
+    Ok(folder.join(argument).join("server.toml"))
+}
+
+/// Writes a copy of `server` that is called `name`, and needs no file outside `folder`.
+pub(crate) fn copy(server: &str, name: &str, folder: &Path) -> io::Result<()> {
+    let (prefix, library) = (format!("{server}/"), format!("../{LIBRARY}"));
+    for (path, text) in files().filter_map(|(path, text)| Some((path.strip_prefix(&prefix)?, text)))
+    {
+        let own = text
+            .replace(&library, LIBRARY)
+            .replace("#:schema ../../native/", "#:schema ")
+            .replace(
+                &format!("\nname = \"{server}\""),
+                &format!("\nname = \"{name}\""),
+            );
+        write(&folder.join(path), &own)?;
+        if text.contains(&library) {
+            let mut shared = files().filter(|(path, _)| path.starts_with(LIBRARY));
+            shared.try_for_each(|(path, text)| write(&folder.join(path), text))?;
+        }
+    }
+    Ok(())
+}
+
+/// Replaces a missing or changed `file` atomically, because other processes may be using it.
+fn write(file: &Path, text: &str) -> io::Result<()> {
+    if fs::read(file).is_ok_and(|old| old == text.as_bytes()) {
+        return Ok(());
+    }
+    fs::create_dir_all(file.parent().unwrap_or(file))?;
+    let temporary = file.with_extension(std::process::id().to_string());
+    fs::write(&temporary, text)?;
+    #[cfg(unix)]
+    if text.starts_with("#!") {
+        fs::set_permissions(
+            &temporary,
+            std::os::unix::fs::PermissionsExt::from_mode(0o755),
+        )?;
+    }
+    fs::rename(temporary, file)
+}
