@@ -7,6 +7,7 @@ mod connections;
 mod consumers;
 mod documents;
 pub mod frontend;
+pub mod fuzzing;
 mod integers;
 mod lines;
 mod meaning;
