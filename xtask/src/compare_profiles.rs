@@ -1,5 +1,5 @@
 //! `compare-profiles`: verifies that a run does not depend on the build profile. Debug builds have
-//! other optimisation levels and evaluate `debug_assert!`, whose side effects would change runs.
+//! other optimisation levels and a few more assertions, whose side effects would change runs.
 
 use std::path::Path;
 use std::process::Command;

@@ -46,7 +46,7 @@ fn pack_bits(fields: &[(u32, u32)]) -> u32 {
     let mut word = 0;
     let mut at = 0;
     for (field, bits) in fields {
-        debug_assert!(field >> bits == 0, "{field} has more than {bits} bits");
+        assert!(field >> bits == 0, "{field} has more than {bits} bits");
         word |= field << at;
         at += bits;
     }

@@ -496,7 +496,10 @@ fn get_or_grow<T: Default>(rows: &mut Vec<T>, index: usize) -> &mut T {
 impl DecisionSource for SeededSource {
     #[inline]
     fn draw(&mut self, label: StreamKey, range: u64) -> u64 {
-        debug_assert!(range > 0, "{label:?} draws from an empty range");
+        assert!(
+            !cfg!(debug_assertions) || range > 0,
+            "{label:?} draws from an empty range"
+        );
         let word = self.next_word(label);
         u64::try_from((u128::from(word) * u128::from(range)) >> 64)
             .expect("the result is below `range`")
