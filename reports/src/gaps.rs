@@ -13,6 +13,8 @@ use crate::table::count;
 
 /// The most milestones, and the most entries, that a note names.
 const NAMED_MAX: usize = 3;
+/// A gap in fewer runs is usually chance. It gets a note only if these runs are a quarter of the sweep.
+const NOTED_RUNS_MIN: u64 = 30;
 
 /// A milestone or fault entry that did not occur in `runs` runs of a scenario.
 struct Gap<'a> {
@@ -80,12 +82,12 @@ fn unmet(summary: &Summary) -> Vec<String> {
     ];
     notes
         .into_iter()
-        .filter_map(|(title, gaps)| note(title, gaps))
+        .filter_map(|(title, gaps)| note(title, gaps, summary.runs))
         .collect()
 }
 
-fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
-    gaps.retain(|gap| gap.runs < VACUITY_RUNS_MIN);
+fn note(title: &str, mut gaps: Vec<Gap<'_>>, sweep_runs: u64) -> Option<String> {
+    gaps.retain(|gap| (NOTED_RUNS_MIN.min(sweep_runs / 4)..VACUITY_RUNS_MIN).contains(&gap.runs));
     gaps.sort_by_key(|gap| Reverse(gap.runs));
     let named = gaps.iter().take(NAMED_MAX);
     let mut named: Vec<String> = named
@@ -104,12 +106,7 @@ fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
             gaps.len() - NAMED_MAX
         ));
     }
-    (!gaps.is_empty()).then(|| {
-        format!(
-            "{title} (an error after {VACUITY_RUNS_MIN} runs of a scenario): {}",
-            named.join("; ")
-        )
-    })
+    (!gaps.is_empty()).then(|| format!("{title} so far: {}", named.join("; ")))
 }
 
 #[cfg(test)]
