@@ -24,13 +24,14 @@ jobs:
         with:
           # `check-api` reads the latest release from the history.
           fetch-depth: 0
-      - run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
+      # Clippy's warnings and the recorded instruction counts depend on the compiler.
+      - run: rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt && rustup default 1.95.0
       - uses: actions/cache@v5
         with:
           path: |
             ~/.cargo/registry
             target/debug
-          key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock') }}
+          key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', '.github/workflows/ci.yml') }}
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run --full
       - name: Upload logs and failing runs

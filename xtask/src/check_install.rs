@@ -1,8 +1,8 @@
-//! `check-install`: verifies that `synod` runs a sweep when it is installed from a git URL and from
-//! the output of `cargo package`. These builds fail if a package needs a file that it does not
-//! ship.
+//! `check-install`: verifies that `synod` runs a sweep when it is installed from a git URL, from the
+//! output of `cargo package`, and from an archive. The builds fail if a package needs a file that it
+//! does not ship.
 //!
-//! Both start from a copy of the working tree, so they include uncommitted changes and work in a
+//! All start from a copy of the working tree, so they include uncommitted changes and work in a
 //! shallow clone. The programs are installed into a temporary folder.
 
 use std::fs;
@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
 use crate::workspace::{self, path_context};
-use crate::{cargo, process};
+use crate::{archive, cargo, process};
 
 /// The package that contains the `synod` program.
 const PACKAGE: &str = "synod-sim";
@@ -44,7 +44,7 @@ struct Folders {
     temporary: PathBuf,
 }
 
-/// Installs `synod` both ways, and returns an error unless both give the same passing sweep.
+/// Installs `synod` in each way, and returns an error unless all give the same passing sweep.
 pub fn run(root: &Path) -> Result<()> {
     let folders = Folders {
         repository: root.join("target/check-install/repository"),
@@ -69,18 +69,43 @@ fn check(root: &Path, folders: &Folders) -> Result<()> {
              installed from packages"
         );
     }
-    println!("both installations ran {RUNS} seeds with digest {from_git}");
+    let programs = [folders.temporary.join("git/bin/synod")];
+    let from_archive = archive::check(&archive::pack(root, &programs, &folders.temporary)?, RUNS)?;
+    if from_archive != from_git {
+        bail!(
+            "the sweep has digest {from_git} when installed from git, and {from_archive} from an archive"
+        );
+    }
+    println!("all three installations ran {RUNS} seeds with digest {from_git}");
     Ok(())
 }
 
 fn commit_working_tree(root: &Path, repository: &Path) -> Result<()> {
     workspace::remove_folder(repository)?;
     workspace::copy_tree(root, repository)?;
+    add_release_profile(repository)?;
     let commit = "-c user.name=xtask -c user.email=xtask@example.invalid -c commit.gpgsign=false \
                   commit --quiet --message snapshot";
     for arguments in ["init --quiet", "add --all", commit] {
         let mut git = Command::new("git");
         process::stdout(git.args(arguments.split(' ')).current_dir(repository))?;
+    }
+    Ok(())
+}
+
+/// Copies the workspace's release profile into the manifests of the programs, because `cargo package`
+/// drops it. In the checkout, these copies would make every cargo command print a warning.
+fn add_release_profile(repository: &Path) -> Result<()> {
+    let workspace: toml::Table = workspace::read(&repository.join("Cargo.toml"))?.parse()?;
+    let mut release = workspace["profile"]["release"].clone();
+    // These overrides only shorten the build, and cargo warns of each that a program does not use.
+    release
+        .as_table_mut()
+        .context("no release profile")?
+        .remove("package");
+    let profile = format!("\n[profile.release]\n{}", toml::to_string(&release)?);
+    for manifest in ["sim/Cargo.toml", "engine/server/Cargo.toml"].map(|it| repository.join(it)) {
+        workspace::write(&manifest, workspace::read(&manifest)? + &profile)?;
     }
     Ok(())
 }
@@ -112,6 +137,9 @@ fn unpack_packages(folders: &Folders) -> Result<PathBuf> {
         let mut tar = Command::new("tar");
         // `-m` sets fresh modification times, so that cargo never reuses an older build.
         process::stdout(tar.arg("-xmzf").arg(archive).current_dir(&unpacked))?;
+        for file in ["LICENSE-APACHE", "LICENSE-MIT", "README.md"] {
+            workspace::read(&unpacked.join(&folder).join(file))?;
+        }
         if name == PACKAGE {
             main = Some(unpacked.join(folder));
         } else {
@@ -119,6 +147,9 @@ fn unpack_packages(folders: &Folders) -> Result<PathBuf> {
         }
     }
     let main = main.with_context(|| format!("{PACKAGE} is not publishable"))?;
+    if !workspace::read(&main.join("Cargo.toml"))?.contains("overflow-checks = true") {
+        bail!("the package {PACKAGE} has no overflow checks");
+    }
     workspace::write(&unpacked.join(".cargo/config.toml"), patches)?;
     // Records the patches in the lock file, and keeps the versions of all other dependencies.
     process::stdout(cargo_in(&main).args(["fetch", "--quiet"]))?;

@@ -7,9 +7,9 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    bench_server, browser, check_api, check_install, ci, compare_profiles, conformance, coverage,
-    harness_template, instructions, pgo, real_bugs, run_in_workspace, subjects, textbook_bugs,
-    tidy,
+    archive, bench_server, browser, check_api, check_install, ci, compare_profiles, conformance,
+    coverage, harness_template, instructions, pgo, real_bugs, run_in_workspace, subjects,
+    textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -37,7 +37,7 @@ enum Task {
     CompareProfiles,
     /// Verify that the libraries keep the public API of the latest release
     CheckApi(check_api::Arguments),
-    /// Install `synod` from a git URL and from `cargo package` output, and run a sweep with each
+    /// Install `synod` from a git URL, from `cargo package` output and from an archive, and run a sweep with each
     CheckInstall,
     /// Compare the emulated kernel with Linux, on the test suites of CPython and Go
     Conformance(conformance::Arguments),
@@ -62,6 +62,8 @@ enum Task {
     BenchServer(Forwarded),
     /// Build `synod` with profile-guided optimisation (about 20 minutes) and print its folder
     Dist,
+    /// Build the archive of a release, use it outside the checkout, and print its path
+    Archive(archive::Arguments),
 }
 
 /// The arguments of a command that another program parses and runs, including `--help`.
@@ -90,6 +92,7 @@ pub fn main() -> ExitCode {
         Task::RealBugs(arguments) => real_bugs::run(root, &arguments),
         Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
         Task::Instructions(arguments) => instructions::run(root, &arguments),
+        Task::Archive(arguments) => archive::run(root, &arguments),
         Task::Dist => pgo::build("synod").map(|folder| println!("{}", folder.display())),
         Task::Bless(_)
         | Task::CheckIsolation(_)

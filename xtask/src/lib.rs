@@ -4,6 +4,7 @@
 //! works while they do not compile. Commands that need the simulator as a library are in the
 //! package `xtask-sim`, which also uses the public items of this library.
 
+mod archive;
 mod bench_server;
 mod browser;
 pub mod cargo;
