@@ -1,7 +1,7 @@
 //! The application's influence on leadership: transfers, priorities, vetoes, and commands that are
 //! proposed alone.
 //!
-//! `engine/docs/operations.md` describes how the features work together.
+//! `engine/docs/status-and-leadership.md` describes how the features work together.
 
 use synod_port::files::Bytes;
 
