@@ -84,7 +84,9 @@ fn commands(page: &str) -> Vec<Vec<String>> {
     let lines = blocks.iter().flat_map(|block| block.lines());
     lines
         .filter_map(|line| {
-            let after_cargo = line.split_once("cargo run --release -- ");
+            let after_cargo = line
+                .split_once("cargo run --release -- ")
+                .or(line.split_once("bin/synod "));
             line.strip_prefix("synod ")
                 .or(after_cargo.map(|(_, arguments)| arguments))
         })
@@ -284,6 +286,27 @@ fn failure_walkthroughs_run_as_written() {
     assert!(read(folder.path().join("report.html")).contains("reference-model"));
     let failures = std::fs::read_dir(folder.path().join("failures")).expect("the folder exists");
     assert_eq!(failures.count(), 1);
+
+    let (guide, shrunk) = (
+        read(FAILURE_GUIDE),
+        format!("{out}/failures/ghost-ac9bf19c/shrunk.toml"),
+    );
+    let summary = printed(&synod(&root(), &["replay", &shrunk]));
+    for (start, actual) in [
+        ("safety/mixed-faults-3", summary),
+        ("[workload]", read(&shrunk)),
+    ] {
+        let shown = code_blocks(&guide, "text")
+            .into_iter()
+            .find(|it| it.starts_with(start))
+            .unwrap();
+        // The suggested commands have this test's paths.
+        let shown = shown.split("Next:").next().unwrap();
+        assert!(
+            actual.contains(shown),
+            "{FAILURE_GUIDE} must show:\n{actual}"
+        );
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The integration tests, in one binary because each binary links the whole simulator.
 
 mod audits;
+mod built_in_servers;
 mod clock_bounds;
 mod commands;
 mod compatibility;

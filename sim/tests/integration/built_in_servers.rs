@@ -1,0 +1,39 @@
+//! The server files that are built in work outside a checkout.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::fs;
+
+use crate::run_binary::{assert_rejected, folder, run, run_with};
+
+#[test]
+fn a_name_selects_the_built_in_file_unless_a_file_has_that_name() {
+    let folder = folder();
+    let cache = folder.path().join("cache").display().to_string();
+    let variables = [("XDG_CACHE_HOME", cache.as_str()), ("PATH", "/missing")];
+    let sweep = |server| run_with(folder.path(), &["sweep", "--server", server], &variables);
+    assert_rejected(&sweep("etdc"), 2, &["neither a file nor", "etcd, "]);
+    fs::create_dir(folder.path().join("vault")).unwrap();
+    assert_rejected(&sweep("vault"), 2, &[&cache, "vault/server.toml"]);
+    fs::write(folder.path().join("etcd"), "my own file").unwrap();
+    assert_rejected(&sweep("etcd"), 2, &["my own file"]);
+}
+
+#[test]
+fn a_copy_has_its_own_name_and_all_its_files() {
+    let folder = folder();
+    run(folder.path(), "new-harness mine --server-file --from nats");
+    let file = fs::read_to_string(folder.path().join("mine/server.toml")).unwrap();
+    assert!(
+        file.contains("name = \"mine\"") && !file.contains("../"),
+        "{file}"
+    );
+    for used in [
+        "client.py",
+        "client-lines/client_lines.py",
+        "known.toml",
+        "server-v1.json",
+    ] {
+        assert!(folder.path().join("mine").join(used).is_file(), "{used}");
+    }
+}
