@@ -73,8 +73,6 @@ fn compile(target_dir: &Path, program: &str, flags: &[&str]) -> Result<PathBuf> 
             .arg("--target-dir")
             .arg(target_dir)
             .env("CARGO_INCREMENTAL", "0")
-            .env("CARGO_PROFILE_RELEASE_LTO", "fat")
-            .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "1")
             .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
     )?;
     Ok(target_dir.join(host).join("release"))

@@ -465,6 +465,7 @@ mod tests {
             lang: Language::Rust,
             state_machine: false,
             server_file: false,
+            from: None,
             output: Some(output),
             sources: Some(concat!(env!("CARGO_MANIFEST_DIR"), "/..").into()),
         }
@@ -564,6 +565,8 @@ mod tests {
             expected_packages.remove("mlua-sys");
             // A harness keeps Cargo's debug assertions, which are on for the user's engine crates.
             expected.remove("debug-assertions");
+            // LTO would add minutes to each edit of the user's engine.
+            expected.remove("lto");
             expected_packages.retain(|_, it| table(it).keys().any(|key| key != "debug-assertions"));
             // The template's top level is for the user's crate, and `*` resets it for dependencies.
             let dependencies = table(&actual_packages.remove("*").expect("`*` exists"));
