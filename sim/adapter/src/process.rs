@@ -268,6 +268,12 @@ pub trait Process {
         false
     }
 
+    /// After a halt, returns whether its cause is data of a later version, or `None` if that is unknown.
+    /// Only such a halt is excused in a removed replica that was not upgraded.
+    fn has_halted_for_version(&self) -> Option<bool> {
+        None
+    }
+
     /// Returns the answer to the membership change or version raise of the last step, or `None` to
     /// skip the `operator` check. If a transfer is reported as refused, a script repeats it.
     ///

@@ -459,6 +459,10 @@ impl Process for Replica {
         self.engine.has_membership(known)
     }
 
+    fn has_halted_for_version(&self) -> Option<bool> {
+        self.engine.has_halted_for_version()
+    }
+
     fn command_result(&self) -> Option<CommandResult> {
         self.engine.command_result()
     }

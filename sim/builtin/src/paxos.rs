@@ -350,6 +350,7 @@ struct EngineProcess<P: FactSource> {
     memory: Vec<MemoryOp>,
     /// The answer to the operator's last command.
     command_result: Option<operator::Answer>,
+    halt: Option<io::Halt>,
 }
 
 fn new_process<P: FactSource>(
@@ -392,6 +393,7 @@ fn new_process<P: FactSource>(
         connections: Vec::new(),
         memory: Vec::new(),
         command_result: None,
+        halt: None,
     })
 }
 
@@ -418,6 +420,7 @@ impl<P: FactSource> EngineProcess<P> {
             connections: &self.connections,
             memory: &mut self.memory,
             notified: &mut self.notified,
+            halt: &mut self.halt,
             host: self.host,
         };
         (&mut self.node, self.application.as_deref_mut(), sink)
@@ -544,6 +547,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
         operator::has_status(&self.node, known)
     }
 
+    fn has_halted_for_version(&self) -> Option<bool> {
+        Some(self.node.unsupported().is_some() || self.halt == Some(io::Halt::SnapshotForeign))
+    }
+
     fn command_result(&self) -> Option<CommandResult> {
         self.command_result.map(operator::result)
     }
@@ -563,6 +570,7 @@ struct OutputSink<'a> {
     connections: &'a [Client],
     memory: &'a mut Vec<MemoryOp>,
     notified: &'a mut Option<NotifiedState>,
+    halt: &'a mut Option<io::Halt>,
     host: HostKind,
 }
 
@@ -608,7 +616,10 @@ impl io::Sink for OutputSink<'_> {
             }
             io::Output::Disk { op, what } => self.out.push(Output::Disk { op, what }),
             io::Output::Ready => self.out.push(Output::Ready),
-            io::Output::Halt(halt) => self.out.push(halt_output(halt)),
+            io::Output::Halt(halt) => {
+                *self.halt = Some(halt);
+                self.out.push(halt_output(halt));
+            }
         }
     }
 }

@@ -168,7 +168,11 @@ impl<'o> Lifecycle<'_, 'o> {
         let log = &self.membership.log;
         let is_removed = matches!(log.disk(node), DiskIdentity::Of(member)
             if log.is_removed(member) && !log.is_needed(member));
-        if !damaged && is_removed && self.machines[node].version < log.latest().version {
+        let process = self.machines[node].process.as_ref();
+        let is_for_version = process
+            .and_then(|it| it.has_halted_for_version())
+            .unwrap_or(!damaged);
+        if is_for_version && is_removed && self.machines[node].version < log.latest().version {
             let why = format_args!("it may halt, because it is removed and not upgraded");
             self.ctx.trace(node, "excused", why);
             return;
