@@ -130,6 +130,10 @@ pub(crate) struct Request {
 }
 
 impl Request {
+    pub const fn is_of_check(&self) -> bool {
+        matches!(self.purpose, Purpose::Progress | Purpose::Audit)
+    }
+
     /// Creates a request that has not been sent.
     pub fn new(spec: RequestParameters, number: u16, process: u32, now: Instant) -> Self {
         Self {
@@ -243,6 +247,8 @@ pub(crate) struct ClientState {
     pub seen: Vec<Option<Text>>,
     /// The replica that responded last, or to which the client was redirected last.
     pub favourite: Option<Node>,
+    /// The replica that last answered a request of a check.
+    pub served_check: Option<Node>,
     /// How often the client has doubled its attempt timeout, because a write that tests progress was
     /// acknowledged after that timeout.
     pub timeout_doublings: u8,
@@ -271,6 +277,7 @@ impl ClientState {
             processes: Vec::new(),
             seen: vec![None; keys],
             favourite: None,
+            served_check: None,
             timeout_doublings: 0,
             lanes: Vec::new(),
             bursts: Vec::new(),

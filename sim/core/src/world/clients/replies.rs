@@ -214,6 +214,9 @@ impl Clients {
             Some(_) if is_weak_read => Completion::WeakRead,
             Some(_) => Completion::ReplicaRead,
             None => {
+                if state.requests[index].is_of_check() {
+                    state.served_check = Some(from);
+                }
                 state.favourite = Some(from);
                 Completion::AtLeader
             }
@@ -270,11 +273,23 @@ impl Clients {
         id: RequestId,
         refusal: Refusal,
     ) {
-        let redirect = match refusal {
+        let mut redirect = match refusal {
             Refusal::Retry(hint) => hint.filter(|to| *to != from && u16::from(to.0) < ctx.replicas),
             Refusal::Never | Refusal::SessionGone => None,
         };
         let state = &mut self.each[usize::from(client)];
+        // A replica that has served this check is probably only busy. A tour of the others would spend the
+        // check's deadline on the timeouts of those that stay down.
+        if let Some(index) = state.find(id.session, id.sequence)
+            && let request = &mut state.requests[index]
+            && request.is_of_check()
+            && redirect.is_none()
+            && state.served_check == Some(from)
+            && request.asked == from
+            && !u64::from(request.attempts).is_multiple_of(ATTEMPTS_AT_BUSY_REPLICA)
+        {
+            (redirect, request.followed) = (Some(from), true);
+        }
         if state.favourite.is_none_or(|preferred| preferred == from) {
             state.favourite = redirect;
         }
@@ -380,6 +395,9 @@ impl Clients {
         request.next_try = ctx.now + delay;
     }
 }
+
+/// The most consecutive attempts of a check's request at one replica.
+const ATTEMPTS_AT_BUSY_REPLICA: u64 = 8;
 
 /// The identity of a request in the client protocol.
 #[derive(Clone, Copy)]
