@@ -1,12 +1,12 @@
 //! `check-isolation`: runs each check with all others off, so that a broken check cannot hide
-//! behind the rest. Each check must detect a known injected bug. To find a bug for a new check, run
-//! `synod hunt --only CHECK`.
+//! behind the rest. Each check must detect a known injected bug in a stored reproducer, which no
+//! change of the suite affects. To find a bug for a new check, run `synod hunt --only CHECK`.
 
-use std::time::Instant;
+use std::fs;
 
-use anyhow::{Error, Result, ensure};
+use anyhow::{Context, Error, Result, bail, ensure};
 use synod_check::checkers::filter::CheckFilter;
-use synod_reports::table;
+use synod_reports::record::RunRecord;
 use synod_sweep::job::execute;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
@@ -14,100 +14,138 @@ use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 /// The first seed. No other sweep of this project uses this range.
 const FIRST_SEED: u64 = 6_000_000;
 
-/// A check, a bug that the check detects alone, and the number of seeds within which it must do so.
-const ROWS: [(&str, &str, u64); 29] = [
-    ("ghost", "accept-below-promise", 20),
-    ("agreement", "next-slot-from-own-log", 60),
-    ("answers", "cached-reply-of-wrong-seq", 40),
-    ("ballots", "hardstate-file-unsynced", 60),
-    ("before-durable", "promise-before-fsync", 20),
-    ("convergence", "eviction-order-nondeterministic", 400),
-    ("durability", "leader-self-ack-before-fsync", 40),
-    ("exactly-once", "dedup-at-propose-only", 60),
-    ("lease", "lease-renewed-without-quorum", 400),
-    ("log-order", "read-ignores-apply-lag", 80),
-    ("prefix", "commit-over-hole", 20),
-    ("progress", "no-accept-retransmit", 40),
-    ("promises", "promise-reports-promised-as-accepted", 20),
-    ("proposals", "next-slot-from-own-log", 40),
-    ("read-position", "read-position-one-short", 1000),
-    ("read-prefix", "read-names-its-index", 1000),
-    ("read-staleness", "staleness-from-reply-receipt", 1500),
-    ("session-order", "dedup-in-leader-memory", 100),
-    ("stability", "deaf-candidate-deposes-forever", 200),
-    ("linearizability", "read-ignores-apply-lag", 80),
-    ("closing-audit", "no-accept-retransmit", 40),
-    ("contract", "accept-does-not-raise-promise", 40),
-    ("expectation", "refusal-teaches-no-ballot", 200),
-    ("fencing-audit", "promise-before-fsync", 400),
-    ("file-leak", "abandoned-snapshot-stays", 400),
-    ("last-quorum-audit", "accepted-before-fsync", 200),
-    ("operator", "second-config-before-first-commits", 1000),
-    ("recovery-time", "no-accept-retransmit", 80),
-    ("unexplained-halt", "fsync-retry-trusted", 40),
+/// The most seeds that `--renew` tries for a check.
+const MAX_SEEDS: u64 = 3000;
+/// The most events that it spends on shrinking a failure.
+const SHRINK_EVENTS: u64 = 500_000;
+/// The folder with a reproducer for each check.
+const FOLDER: &str = "xtask/sim/isolation";
+
+/// A check, and a bug that the check detects alone.
+const ROWS: [(&str, &str); 29] = [
+    ("ghost", "accept-below-promise"),
+    ("agreement", "next-slot-from-own-log"),
+    ("answers", "cached-reply-of-wrong-seq"),
+    ("ballots", "hardstate-file-unsynced"),
+    ("before-durable", "promise-before-fsync"),
+    ("convergence", "eviction-order-nondeterministic"),
+    ("durability", "leader-self-ack-before-fsync"),
+    ("exactly-once", "dedup-at-propose-only"),
+    ("lease", "lease-renewed-without-quorum"),
+    ("log-order", "read-ignores-apply-lag"),
+    ("prefix", "commit-over-hole"),
+    ("progress", "no-accept-retransmit"),
+    ("promises", "promise-reports-promised-as-accepted"),
+    ("proposals", "next-slot-from-own-log"),
+    ("read-position", "read-position-one-short"),
+    ("read-prefix", "read-names-its-index"),
+    ("read-staleness", "staleness-from-reply-receipt"),
+    ("session-order", "dedup-in-leader-memory"),
+    ("stability", "deaf-candidate-deposes-forever"),
+    ("linearizability", "read-ignores-apply-lag"),
+    ("closing-audit", "no-accept-retransmit"),
+    ("contract", "accept-does-not-raise-promise"),
+    ("expectation", "refusal-teaches-no-ballot"),
+    ("fencing-audit", "promise-before-fsync"),
+    ("file-leak", "abandoned-snapshot-stays"),
+    ("last-quorum-audit", "accepted-before-fsync"),
+    ("operator", "second-config-before-first-commits"),
+    ("recovery-time", "no-accept-retransmit"),
+    ("unexplained-halt", "fsync-retry-trusted"),
 ];
 
 /// The checks whose seeds come from one scenario, in which their bug is frequent. The others use the
-/// default suite, where any change to the engine's timing draws a rare bug anew.
+/// default suite.
 const SCENARIOS: [(&str, &str); 2] = [
     ("fencing-audit", "reads/follower-reads"),
     ("session-order", "reads/lease-campaigns"),
 ];
 
-/// Prints a table of detections, and returns an error that names each check that missed its bug.
-pub fn run() -> Result<()> {
-    let (mut rows, mut misses) = (Vec::new(), Vec::new());
-    for (check, bug, max_runs) in ROWS {
-        let started = Instant::now();
-        let runs = runs_to_detect(check, bug, max_runs)?;
-        if runs.is_none() {
-            misses.push(format!(
-                "`{check}` did not detect {bug} within {max_runs} seeds"
-            ));
+/// Returns an error that names each check that missed its bug. With `renew`, first searches for a new reproducer.
+pub fn run(renew: bool) -> Result<()> {
+    let mut misses = Vec::new();
+    for (check, bug) in ROWS {
+        let file = format!("{FOLDER}/{check}.toml");
+        if renew && !detects(check, bug, &file).unwrap_or(false) {
+            fs::write(&file, find_reproducer(check, bug)?).context(file.clone())?;
         }
-        rows.push(vec![
-            check.to_owned(),
-            bug.to_owned(),
-            runs.map_or_else(|| "not detected".to_owned(), |runs| runs.to_string()),
-            max_runs.to_string(),
-            format!("{:.1} s", started.elapsed().as_secs_f64()),
-        ]);
+        if detects(check, bug, &file)? {
+            println!("`{check}` detects {bug}");
+        } else {
+            misses.push(format!("`{check}` did not detect {bug} in {file}\n"));
+        }
     }
-    let heading = ["check", "bug", "runs", "limit", "time"];
-    print!("{}", table::plain(&heading, &rows));
-    ensure!(misses.is_empty(), misses.join("\n"));
+    ensure!(
+        misses.is_empty(),
+        "{}If the engine's timing has changed, run `cargo xtask check-isolation --renew`.",
+        misses.concat()
+    );
     Ok(())
 }
 
-/// Returns the number of runs until `check` fails, or `None` if it does not within `max_runs`. The
-/// only other possible failure is a panic, which does not count.
-fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>> {
-    let scenario = SCENARIOS.iter().find(|row| row.0 == check).map(|row| row.1);
-    let settings = Settings {
+fn settings(check: &str, bug: &str, scenario: Option<&str>) -> Settings {
+    Settings {
         scenarios: Vec::from_iter(scenario.map(str::to_owned)),
         bug: Some(bug.to_owned()),
         only: CheckFilter::only([check]),
         ..Settings::default()
-    };
+    }
+}
+
+/// The only other possible failure is a panic, which does not count.
+fn has_failed(check: &str, record: &RunRecord) -> bool {
+    record.verdict.is_failure() && record.check.as_deref() == Some(check)
+}
+
+fn detects(check: &str, bug: &str, file: &str) -> Result<bool> {
+    let settings = settings(check, bug, Some(file));
+    let mut selection = scenario_source::select(&settings).map_err(Error::msg)?;
+    let (name, seed) = selection
+        .once
+        .pop()
+        .with_context(|| format!("{file} is not a reproducer"))?;
     let mut source = scenario_source::open(&settings).map_err(Error::msg)?;
-    for number in 0..max_runs {
-        let seed = FIRST_SEED + number;
-        let item = Job {
-            number,
-            target: scenario.map_or(Target::Mix(seed), |name| {
-                Target::Scenario(name.to_owned(), seed)
-            }),
-            keep: Artifacts::Line,
-        };
-        let record = execute(source.as_mut(), &settings, &item, &mut |_| ())
-            .map_err(Error::msg)?
-            .line
-            .record;
-        if record.verdict.is_failure() && record.check.as_deref() == Some(check) {
-            return Ok(Some(number + 1));
+    let job = Job {
+        number: 0,
+        target: Target::Scenario(name, seed),
+        keep: Artifacts::Line,
+    };
+    let report = execute(source.as_mut(), &settings, &job, &mut |_| ()).map_err(Error::msg)?;
+    Ok(has_failed(check, &report.line.record))
+}
+
+fn find_reproducer(check: &str, bug: &str) -> Result<String> {
+    let scenario = SCENARIOS.iter().find(|row| row.0 == check).map(|row| row.1);
+    let settings = settings(check, bug, scenario);
+    let mut source = scenario_source::open(&settings).map_err(Error::msg)?;
+    let mut run = |seed, keep| {
+        let target = scenario.map_or(Target::Mix(seed), |name| {
+            Target::Scenario(name.to_owned(), seed)
+        });
+        execute(
+            source.as_mut(),
+            &settings,
+            &Job {
+                number: 0,
+                target,
+                keep,
+            },
+            &mut |_| (),
+        )
+        .map_err(Error::msg)
+    };
+    for seed in FIRST_SEED..FIRST_SEED + MAX_SEEDS {
+        if has_failed(check, &run(seed, Artifacts::Line)?.line.record) {
+            let shrunk = run(seed, Artifacts::Shrunk(SHRINK_EVENTS))?
+                .shrunk
+                .context("the run was not shrunk")?;
+            let file = shrunk.map_err(Error::msg)?.file;
+            let without_label =
+                |line: &str| line.split("  # ").next().unwrap_or(line).to_owned() + "\n";
+            return Ok(file.lines().map(without_label).collect());
         }
     }
-    Ok(None)
+    bail!("`{check}` did not detect {bug} within {MAX_SEEDS} seeds")
 }
 
 #[cfg(test)]
@@ -146,7 +184,7 @@ mod tests {
                 "{check}: find a bug for this check with `synod hunt --only {check}`"
             );
         }
-        for (check, bug, _) in ROWS {
+        for (check, bug) in ROWS {
             assert!(
                 bugs("synod").iter().any(|card| card.name == bug),
                 "{check}: there is no bug {bug}"

@@ -30,7 +30,11 @@ enum Task {
     Bless,
     /// Verify that each check detects a known injected bug with all other checks off
     #[command(alias = "alone")]
-    CheckIsolation,
+    CheckIsolation {
+        /// Replace each reproducer that no longer fails its check
+        #[arg(long)]
+        renew: bool,
+    },
     /// Verify the detection claims in sim/docs/bugs-of-others.md
     #[command(alias = "published")]
     PublishedBugs,
@@ -56,7 +60,7 @@ fn main() -> ExitCode {
     let task = Task::parse();
     xtask::run_in_workspace(|root| match task {
         Task::Bless => golden::bless(),
-        Task::CheckIsolation => check_isolation::run(),
+        Task::CheckIsolation { renew } => check_isolation::run(renew),
         Task::PublishedBugs => published_bugs::run(),
         Task::Explore(arguments) => explore::run(&arguments),
         Task::ModelCheck(arguments) => model_check::run(&arguments),
