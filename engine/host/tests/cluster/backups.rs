@@ -10,6 +10,7 @@ use crate::harness::{Counter, LocalCluster, add, eventually, free_address, name}
 
 #[test]
 fn a_backup_and_a_survivor_each_become_a_cluster_that_grows() {
+    simulate!();
     let mut old = LocalCluster::running(3);
     let (client, file) = (old.client(), old.root.path().join("backup"));
     (0..5).for_each(|_| _ = add(&client));
@@ -54,6 +55,7 @@ fn a_backup_and_a_survivor_each_become_a_cluster_that_grows() {
 
 #[test]
 fn the_directories_of_release_0_1_0_are_adopted() {
+    simulate!();
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released/0.1.0/running");
     let (root, mut hosts) = (tempfile::tempdir().unwrap(), Vec::new());
     let mut cluster = Cluster::generate([(); 3].map(|()| free_address())).unwrap();

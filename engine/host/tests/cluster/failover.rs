@@ -9,6 +9,7 @@ use crate::harness::{LocalCluster, add, eventually, name, sum, under_load};
 
 #[test]
 fn writes_execute_exactly_once_while_leaders_and_the_whole_cluster_stop() {
+    simulate!();
     let mut local = LocalCluster::running(3);
     let client = local.client();
     under_load(&client, || {
@@ -28,6 +29,7 @@ fn writes_execute_exactly_once_while_leaders_and_the_whole_cluster_stop() {
 
 #[test]
 fn every_node_forwards_writes_and_serves_reads_at_a_position() {
+    simulate!();
     let local = LocalCluster::running(3);
     for (count, host) in (1..).zip(local.hosts.values()) {
         let written = host.client().write([]).wait().unwrap();
@@ -48,6 +50,7 @@ fn every_node_forwards_writes_and_serves_reads_at_a_position() {
 
 #[test]
 fn a_leader_that_shuts_down_hands_over_first() {
+    simulate!();
     let mut local = LocalCluster::formatted(3);
     for node in local.cluster.founder_names() {
         // No election timeout expires during this test.
@@ -68,6 +71,7 @@ fn a_leader_that_shuts_down_hands_over_first() {
 
 #[test]
 fn without_a_quorum_an_unsent_write_fails_and_an_oversized_one_always_does() {
+    simulate!();
     let mut local = LocalCluster::running(3);
     let too_large = local.client().write(vec![0; 1 << 17]).wait();
     assert_eq!(too_large, Err(CallError::Failed(Cause::TooLarge)));
@@ -82,6 +86,7 @@ fn without_a_quorum_an_unsent_write_fails_and_an_oversized_one_always_does() {
 
 #[test]
 fn a_lone_write_is_synced_on_a_quorum_and_concurrent_writes_share_their_syncs() {
+    simulate!();
     let local = LocalCluster::running(3);
     let client = local.client();
     let syncs = || {

@@ -1,9 +1,9 @@
 //! A local cluster that replicates a counter.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use synod_engine::ids::CommandPosition;
@@ -13,6 +13,8 @@ use synod_host::{
     Address, Admin, AdminSettings, Client, ClientSettings, Cluster, Host, HostBuilder, NodeName,
     NodeStatus,
 };
+
+use crate::platform::reserve_ports;
 
 /// Each write adds 1 and returns the sum. A read returns the sum, padded to as many KiB as the read
 /// has bytes.
@@ -51,13 +53,7 @@ pub fn name(text: &str) -> NodeName {
 /// Returns a free port below the ephemeral range, so that no outgoing connection takes it while its
 /// node restarts.
 pub fn free_address() -> Address {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let port = 20_000 + (std::process::id() * 101 + NEXT.fetch_add(1, Relaxed)) % 10_000;
-        if let Ok(listener) = TcpListener::bind(format!("127.0.0.1:{port}")) {
-            return listener.local_addr().unwrap().into();
-        }
-    }
+    SocketAddr::from(([127, 0, 0, 1], reserve_ports(20_000..30_000, 1))).into()
 }
 
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {

@@ -31,6 +31,7 @@ fn settled() -> (LocalCluster, NodeName, Build) {
 
 #[test]
 fn a_leader_survives_slow_operations_but_not_an_endless_one() {
+    simulate!();
     let (local, leader, build) = settled();
     let (client, ballot) = (local.client(), local.status(leader).ballot);
     // Together they exceed the timeout.
@@ -51,6 +52,7 @@ fn a_leader_survives_slow_operations_but_not_an_endless_one() {
 
 #[test]
 fn an_io_error_halts_only_its_node_and_no_client_sees_its_result() {
+    simulate!();
     for method in ["apply", "read", "save", "commit"] {
         let (mut local, leader, build) = settled();
         let client = local.client();
@@ -80,6 +82,7 @@ fn an_io_error_halts_only_its_node_and_no_client_sees_its_result() {
 
 #[test]
 fn a_fixed_build_starts_after_a_wrong_digest() {
+    simulate!();
     let (mut local, node) = (LocalCluster::of_builds(3, correct), name("r1"));
     local.install(node, correct().with("wrong digest")).unwrap();
     add(&local.client());
@@ -94,6 +97,7 @@ fn a_fixed_build_starts_after_a_wrong_digest() {
 
 #[test]
 fn a_wrong_snapshot_is_discarded_only_if_the_log_can_replace_it() {
+    simulate!();
     let (node, wrong) = (name("r1"), "wrong snapshot");
     for (faults, is_recoverable) in [
         (&[wrong][..], true),

@@ -48,6 +48,7 @@ fn a_cluster_is_upgraded_and_rolled_back_under_load() {
 
 #[test]
 fn a_build_without_the_version_of_the_data_names_the_remedy() {
+    simulate!();
     let (mut local, node) = (LocalCluster::of_builds(1, || Build::of(1..=1)), name("r1"));
     add(&local.client());
     local.install(node, Build::of(1..=2)).unwrap();
@@ -73,6 +74,7 @@ fn a_build_without_the_version_of_the_data_names_the_remedy() {
 
 #[test]
 fn a_new_cluster_starts_at_the_newest_version_and_a_restored_one_keeps_it() {
+    simulate!();
     let mut old = LocalCluster::of_builds(1, || Build::of(2..=3));
     add(&old.client());
     let backup = old.root.path().join("backup");
@@ -107,6 +109,7 @@ fn a_new_cluster_starts_at_the_newest_version_and_a_restored_one_keeps_it() {
 
 #[test]
 fn a_founder_that_has_applied_nothing_does_not_raise_an_old_cluster() {
+    simulate!();
     for first_build in [1, 2] {
         let mut local = LocalCluster::formatted(3);
         // r3 has run, but has never reached the others.
@@ -134,6 +137,7 @@ fn a_founder_that_has_applied_nothing_does_not_raise_an_old_cluster() {
 
 #[test]
 fn a_new_cluster_is_raised_although_its_founders_have_restarted() {
+    simulate!();
     for is_from_an_older_release in [false, true] {
         let mut local = LocalCluster::formatted(3);
         for node in ["r1", "r2"].map(name) {

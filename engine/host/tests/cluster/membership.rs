@@ -74,6 +74,7 @@ fn a_client_follows_the_cluster_to_other_addresses_and_removed_nodes_exit() {
 
 #[test]
 fn unsafe_and_mistaken_changes_are_refused() {
+    simulate!();
     let mut local = LocalCluster::running(3);
     let mut admin = local.admin();
     eventually("version 3", || local.status(local.leader()).version == 3);
@@ -148,6 +149,7 @@ impl Transport for InboundOnly {
 
 #[test]
 fn a_member_returns_after_its_replacement_has_timed_out() {
+    simulate!();
     for cancels in [false, true] {
         let mut local = LocalCluster::running(3);
         let (_spare, address) = replacement_of_r2(&mut local, |builder| {
@@ -181,6 +183,7 @@ fn a_member_returns_after_its_replacement_has_timed_out() {
 
 #[test]
 fn a_node_that_missed_a_replacement_at_another_address_catches_up_from_the_new_member() {
+    simulate!();
     let mut local = LocalCluster::running(5);
     let (_new, address) = replacement_of_r2(&mut local, |_| {});
     local.hosts.remove(&name("r3"));

@@ -11,6 +11,7 @@ use crate::harness::{LocalCluster, add, eventually, name};
 
 #[test]
 fn a_restarted_node_is_ready_only_after_it_has_caught_up() {
+    simulate!();
     let (mut local, r3) = (LocalCluster::running(3), name("r3"));
     let client = local.client();
     eventually("r3 is ready", || local.status(r3).ready);
@@ -61,6 +62,7 @@ impl Transport for Cuttable {
 
 #[test]
 fn a_node_whose_votes_cannot_reach_the_leader_is_not_ready() {
+    simulate!();
     let (mut local, r3) = (LocalCluster::formatted(3), name("r3"));
     let (link, cut) = watch::channel(());
     local.start(name("r1"));

@@ -57,6 +57,7 @@ fn answer_to(local: &LocalCluster, bytes: &[u8]) -> String {
 
 #[test]
 fn callers_need_the_cluster_id_and_their_credentials() {
+    simulate!();
     let mut local = LocalCluster::formatted(1);
     local.start_with(name("r1"), |it| {
         (it.password, it.max_clients) = (Some(Secret::new("password")), 1)
@@ -89,6 +90,7 @@ fn callers_need_the_cluster_id_and_their_credentials() {
 
 #[test]
 fn a_node_of_another_cluster_is_refused_by_its_would_be_peers() {
+    simulate!();
     let (mut local, r3) = (LocalCluster::formatted(3), name("r3"));
     let (dir, stranger) = (
         local.root.path().join("stranger"),
@@ -107,6 +109,7 @@ fn a_node_of_another_cluster_is_refused_by_its_would_be_peers() {
 
 #[test]
 fn garbage_and_foreign_sessions_are_refused() {
+    simulate!();
     let local = LocalCluster::running(1);
     let client = local.client();
     assert_eq!(add(&client), 1);

@@ -59,6 +59,7 @@ fn all_nodes_move_to_other_addresses_without_a_failed_write() {
 
 #[test]
 fn a_running_node_an_unreachable_address_and_foreign_secrets_are_refused() {
+    simulate!();
     let mut local = LocalCluster::running(1);
     let (dir, other) = (local.dir(name("r1")), Cluster::generate(["a:1"]).unwrap());
     let locked = offline::reconfigure(&dir, Some(free_address()), None);

@@ -37,6 +37,7 @@ impl Authority {
 
 #[test]
 fn a_peer_needs_the_authority_s_certificate_for_its_own_name() {
+    simulate!();
     let mut local = LocalCluster::formatted(3);
     let [own, foreign] =
         ["own", "foreign"].map(|file| Authority::new(local.root.path().join(file)));

@@ -6,6 +6,7 @@ use crate::harness::{LocalCluster, add, eventually, free_address, name};
 
 #[test]
 fn older_founder_and_its_replacement_leave_the_raise_to_the_operator() {
+    simulate!();
     let mut local = LocalCluster::formatted(1);
     let manifest = local.dir(name("r1")).join("host.toml");
     let text = std::fs::read_to_string(&manifest).unwrap();

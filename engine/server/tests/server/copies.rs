@@ -51,6 +51,7 @@ fn start_cluster(dir: &Path) -> [Server; 3] {
 /// Makes `node` the leader, which takes votes in both directions.
 #[test]
 fn old_copy_halts_with_the_remedy_and_a_moved_directory_does_not() {
+    simulate!();
     let root = format_cluster(3);
     let dir = root.path();
     let [r1, r2, _r3] = start_cluster(dir);
@@ -78,6 +79,7 @@ fn old_copy_halts_with_the_remedy_and_a_moved_directory_does_not() {
 
 #[test]
 fn clone_is_refused_and_the_original_keeps_its_place() {
+    simulate!();
     let root = format_cluster(3);
     let dir = root.path();
     let [r1, r2, r3] = start_cluster(dir);
@@ -111,6 +113,7 @@ fn clone_is_refused_and_the_original_keeps_its_place() {
 
 #[test]
 fn cluster_file_serves_one_restore() {
+    simulate!();
     let root = format_cluster(1);
     let dir = root.path();
     let _r1 = Server::start(dir, "r1", "");

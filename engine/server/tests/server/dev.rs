@@ -6,6 +6,7 @@ use crate::harness::{Server, assert_fails, eventually, free_port, http, resp, ru
 
 #[test]
 fn dev_serves_on_three_ports_survives_its_leader_and_reopens() {
+    simulate!();
     let (root, port) = (tempfile::tempdir().unwrap(), free_port());
     let (dir, arguments) = (root.path(), format!("dev --dir data --port {port}"));
     let dev = Server::spawn(dir, &arguments);

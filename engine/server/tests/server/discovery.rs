@@ -6,6 +6,7 @@ use crate::harness::{Server, connect, eventually, format_cluster, lead, resp};
 
 #[test]
 fn a_node_names_itself_while_it_has_a_leader() {
+    simulate!();
     let root = format_cluster(2);
     let first = Server::start(
         root.path(),
@@ -53,6 +54,7 @@ fn a_node_names_itself_while_it_has_a_leader() {
 
 #[test]
 fn the_leader_publishes_its_address_when_a_node_dies() {
+    simulate!();
     for victim in [1, 0] {
         let root = format_cluster(3);
         let start = |node| Server::start(root.path(), node, "--advertise-resp host:7");
@@ -83,6 +85,7 @@ fn the_leader_publishes_its_address_when_a_node_dies() {
 
 #[test]
 fn a_busy_leader_does_not_report_itself_down() {
+    simulate!();
     let root = format_cluster(1);
     let node = Server::start(root.path(), "r1", "");
     assert_eq!(resp(&node.report, "SET lock me PX 60000"), "+OK");
@@ -93,6 +96,9 @@ fn a_busy_leader_does_not_report_itself_down() {
         while !busy.is_finished() {
             assert!(is_up());
         }
-        assert!(busy.join().unwrap().contains("time limit") && is_up());
+        // The limit counts CPU time. On a busy machine the request times out first, which closes the connection.
+        let reply = busy.join().unwrap();
+        assert!(reply.contains("time limit") || reply.is_empty(), "{reply}");
+        assert!(is_up());
     });
 }

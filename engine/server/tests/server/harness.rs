@@ -1,25 +1,19 @@
 //! Runs `synod-kv` processes, and talks to their ports.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 use serde_json::Value;
 
+use crate::platform::reserve_ports;
+
 /// Returns the first of three free ports, below the ephemeral range even with the offsets of `dev`.
 pub fn free_port() -> u16 {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let port = 10_000 + (std::process::id() * 37 + NEXT.fetch_add(1, Relaxed)) % 900 * 3;
-        let port = u16::try_from(port).unwrap();
-        if (port..port + 3).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok()) {
-            return port;
-        }
-    }
+    reserve_ports(10_000..12_700, 3)
 }
 
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {

@@ -6,6 +6,7 @@ use crate::harness::{Server, eventually, format_cluster, http, resp, status_with
 
 #[test]
 fn a_lock_outlives_its_leader_and_expires_after_its_time() {
+    simulate!();
     let root = format_cluster(3);
     let mut nodes = Vec::from(["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, "")));
     let mut digest = String::new();
@@ -33,6 +34,7 @@ fn a_lock_outlives_its_leader_and_expires_after_its_time() {
 
 #[test]
 fn the_quota_refuses_growth_until_keys_are_deleted_or_it_is_raised() {
+    simulate!();
     let root = format_cluster(1);
     let node = Server::start(root.path(), "r1", "--quota 1KiB");
     let has_metric = |node: &Server, line: &str| {
@@ -66,6 +68,7 @@ fn the_quota_refuses_growth_until_keys_are_deleted_or_it_is_raised() {
 /// The next periodic tick is a second away, so each command needs a later reading of the clock.
 #[test]
 fn every_node_counts_the_time_since_the_last_tick() {
+    simulate!();
     let root = format_cluster(3);
     let nodes = ["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, ""));
     for node in nodes.iter().map(|it| &it.report) {
@@ -97,6 +100,7 @@ fn every_node_counts_the_time_since_the_last_tick() {
 
 #[test]
 fn random_scripts_on_one_key_run_once_and_replay_to_their_replies() {
+    simulate!();
     let root = format_cluster(3);
     let start = || ["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, ""));
     let nodes = start();

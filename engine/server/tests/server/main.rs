@@ -1,6 +1,9 @@
 //! The `synod-kv` program, as its users run it.
 #![expect(clippy::unwrap_used, reason = "a failed step fails the test")]
 
+#[macro_use]
+mod platform;
+
 mod copies;
 mod dev;
 mod directories;

@@ -82,6 +82,7 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
 
 #[test]
 fn a_replacement_under_another_name_can_be_repeated() {
+    simulate!();
     let root = format_cluster(3);
     let dir = root.path();
     let mut servers: Vec<_> = ["r1", "r2", "r3"]
@@ -102,6 +103,7 @@ fn a_replacement_under_another_name_can_be_repeated() {
 
 #[test]
 fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
+    simulate!();
     let root = format_cluster(1);
     let dir = root.path();
     let server = Server::start(dir, "r1", "");

@@ -34,6 +34,7 @@ fn files(dir: &Path, prefix: &str) -> Vec<PathBuf> {
 
 #[test]
 fn a_lost_copy_is_reported_and_a_boot_replaces_a_promise() {
+    simulate!();
     for (prefix, content, finding) in [
         ("promise-a", None, "is missing"),
         ("promise-b", Some(&[][..]), "is corrupt"),
@@ -60,6 +61,7 @@ fn a_lost_copy_is_reported_and_a_boot_replaces_a_promise() {
 
 #[test]
 fn what_a_crash_during_a_boot_leaves_is_not_reported() {
+    simulate!();
     let root = stopped_node();
     let dir = root.path();
     fs::write(dir.join("r1/promise-a-00000002"), "").unwrap();

@@ -58,6 +58,7 @@ fn garbage_excess_connections_and_a_client_that_never_reads_are_refused() {
 
 #[test]
 fn a_write_with_an_unknown_outcome_closes_its_connection() {
+    simulate!();
     let root = format_cluster(2);
     let servers = ["r1", "r2"].map(|node| Server::start(root.path(), node, "--election-min 2s"));
     run(root.path(), "raise-version --cluster r1");
@@ -73,6 +74,7 @@ fn a_write_with_an_unknown_outcome_closes_its_connection() {
 
 #[test]
 fn other_addresses_than_loopback_need_tls_and_a_password() {
+    simulate!();
     let root = format_cluster(1);
     let (dir, cluster) = (
         root.path(),

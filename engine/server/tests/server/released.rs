@@ -84,6 +84,7 @@ fn move_founder(file: &Path) {
 /// This includes the state digest, which the nodes compare during a rolling upgrade.
 #[test]
 fn inspect_reports_what_the_release_reported() {
+    simulate!();
     assert_inspected_alike("0.1.1", &["joined", "ring", "state.backup"]);
 }
 
@@ -101,6 +102,7 @@ fn assert_inspected_alike(release: &str, names: &[&str]) {
 
 #[test]
 fn directory_after_a_membership_change_serves_across_restarts() {
+    simulate!();
     let root = copy_of_fixtures("0.1.1");
     move_founder(&root.path().join("joined/host.toml"));
     for count in [8, 9] {
@@ -115,6 +117,7 @@ fn directory_after_a_membership_change_serves_across_restarts() {
 
 #[test]
 fn ring_serves_across_restarts() {
+    simulate!();
     let root = copy_of_fixtures("0.1.1");
     for reply in [":301", ":302"] {
         let server = Server::start(root.path(), "ring", LISTEN);
@@ -124,6 +127,7 @@ fn ring_serves_across_restarts() {
 
 #[test]
 fn backup_is_restored() {
+    simulate!();
     let (_root, server) = restored("0.1.1");
     assert_eq!(
         resp(&server.report, "GET colour;EXISTS gone;INCR n"),
@@ -133,6 +137,7 @@ fn backup_is_restored() {
 
 #[test]
 fn cluster_file_formats_a_founder_and_admits_an_operator() {
+    simulate!();
     let root = copy_of_fixtures("0.1.1");
     let dir = root.path();
     move_founder(&dir.join("cluster.toml"));

@@ -80,6 +80,7 @@ fn the_guide_s_certificates_are_strictly_valid_and_unsafe_files_get_a_warning() 
 
 #[test]
 fn the_authority_the_secret_and_an_address_change_in_rolling_restarts() {
+    simulate!();
     let root = format_cluster(3);
     let dir = root.path();
     issue_certificates(dir, "old", str::to_owned);

@@ -134,6 +134,7 @@ fn exit_codes_and_json_are_the_released_ones() {
 /// Like a node of release 0.1.2, a host of the plain store has only the first machine version.
 #[test]
 fn raise_version_succeeds_once_it_has_raised_all_that_the_members_support() {
+    simulate!();
     let root = format_cluster(2);
     let (dir, raise) = (root.path(), "raise-version --cluster cluster.toml");
     let start_old = |node| Host::start(dir.join(node), KeyValue::default()).unwrap();

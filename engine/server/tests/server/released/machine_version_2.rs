@@ -14,11 +14,13 @@ const INCREMENT: &str = "EVALSHA 2bab3b661081db58bd2341920e0ba7cf5dc77b25 1 a";
 
 #[test]
 fn logs_replay_to_the_released_state() {
+    simulate!();
     assert_inspected_alike("0.1.3", &["r1", "r2", "r3", "state.backup"]);
 }
 
 #[test]
 fn cluster_serves_across_restarts() {
+    simulate!();
     let root = cluster_on_free_ports("0.1.3");
     for reply in [":4", ":5"] {
         let nodes = NODES.map(|node| Server::start(root.path(), node, ""));
@@ -34,6 +36,7 @@ fn cluster_serves_across_restarts() {
 
 #[test]
 fn backup_is_restored_at_its_machine_version() {
+    simulate!();
     let (_root, node) = restored("0.1.3");
     assert_eq!(
         resp(&node.report, &format!("{INCREMENT};GETDEL gone;DBSIZE")),

@@ -35,11 +35,13 @@ fn assert_has_released_state(node: &Server) {
 
 #[test]
 fn logs_replay_to_the_released_state() {
+    simulate!();
     assert_inspected_alike("0.1.2", &["r1", "r2", "r3", "state.backup"]);
 }
 
 #[test]
 fn cluster_serves_across_restarts() {
+    simulate!();
     let root = cluster_on_free_ports("0.1.2");
     for reply in [":8", ":9"] {
         let nodes = NODES.map(|node| Server::start(root.path(), node, ""));
@@ -50,6 +52,7 @@ fn cluster_serves_across_restarts() {
 
 #[test]
 fn stored_boot_records_refuse_an_old_copy() {
+    simulate!();
     let root = cluster_on_free_ports("0.1.2");
     let mut copy = Server::start(root.path(), "r3-old-copy", "");
     let _peer = Server::start(root.path(), "r1", "");
@@ -59,6 +62,7 @@ fn stored_boot_records_refuse_an_old_copy() {
 
 #[test]
 fn backup_is_restored_with_its_scripts_and_times_to_live() {
+    simulate!();
     let (_root, node) = restored("0.1.2");
     assert_has_released_state(&node);
 }

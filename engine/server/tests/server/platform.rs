@@ -1,0 +1,1 @@
+../../../host/tests/cluster/platform.rs
