@@ -68,22 +68,17 @@ fn compare(counts: &Counts, recorded: &Counts) -> Result<()> {
 }
 
 /// Builds each program on its own, because a joint build would compile the simulator's knobs into the engine.
-fn build(package: &str, kind: &str, name: &str) -> Result<PathBuf> {
-    let arguments = [
-        "build",
-        "--quiet",
-        "--release",
-        "--package",
-        package,
-        kind,
+fn build(selection: &str, name: &str) -> Result<PathBuf> {
+    let arguments = format!("build --quiet --release {selection} {name}");
+    cargo::find_program(
+        &cargo::build(cargo::command().args(arguments.split(' ')))?,
         name,
-    ];
-    cargo::find_program(&cargo::build(cargo::command().args(arguments))?, name)
+    )
 }
 
 fn engine() -> Result<u64> {
     let counter = Callgrind::new()?;
-    let program = build("synod-bench", "--example", "once")?;
+    let program = build("-p synod-bench --example", "once")?;
     process::stdout(counter.command(&program).args([
         "bytes",
         "many",
@@ -94,7 +89,7 @@ fn engine() -> Result<u64> {
 
 fn simulator() -> Result<u64> {
     let counter = Callgrind::new()?;
-    let mut synod = counter.command(&build("synod-sim", "--bin", "synod")?);
+    let mut synod = counter.command(&build("-p synod-sim --bin", "synod")?);
     let options =
         "xtask/sim/src/bench/five-replicas.toml --seeds 0..10 --jobs 1 --verify-determinism 0%";
     let summary = process::sweep(&mut synod, options)?;
@@ -103,7 +98,11 @@ fn simulator() -> Result<u64> {
 
 fn server() -> Result<u64> {
     let (counter, data) = (Callgrind::new()?, TempDir::new()?);
-    let program = build("synod-kv", "--bin", "synod-kv")?;
+    // Otherwise `rustix` asks the kernel for the vDSO, which valgrind has unmapped.
+    let program = build(
+        "-p synod-kv --features rustix/use-libc-auxv --bin",
+        "synod-kv",
+    )?;
     for line in [
         "init --cluster cluster.toml 127.0.0.1:1",
         "format --cluster cluster.toml --node r1 --dir r1",
