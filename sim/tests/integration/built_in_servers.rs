@@ -10,11 +10,18 @@ use crate::run_binary::{assert_rejected, folder, run, run_with};
 fn a_name_selects_the_built_in_file_unless_a_file_has_that_name() {
     let folder = folder();
     let cache = folder.path().join("cache").display().to_string();
-    let variables = [("XDG_CACHE_HOME", cache.as_str()), ("PATH", "/missing")];
-    let sweep = |server| run_with(folder.path(), &["sweep", "--server", server], &variables);
+    let variables = [("XDG_CACHE_HOME", cache.as_str())];
+    let sweep = |server| {
+        run_with(
+            folder.path(),
+            &["sweep", "missing.toml", "--server", server],
+            &variables,
+        )
+    };
     assert_rejected(&sweep("etdc"), 2, &["neither a file nor", "etcd, "]);
-    fs::create_dir(folder.path().join("vault")).unwrap();
-    assert_rejected(&sweep("vault"), 2, &[&cache, "vault/server.toml"]);
+    fs::create_dir(folder.path().join("mini-broker")).unwrap();
+    // The scenario is looked up only after the server has started.
+    assert_rejected(&sweep("mini-broker"), 2, &["no scenario"]);
     fs::write(folder.path().join("etcd"), "my own file").unwrap();
     assert_rejected(&sweep("etcd"), 2, &["my own file"]);
 }

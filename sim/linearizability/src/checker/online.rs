@@ -29,7 +29,7 @@ const CHUNK_LEN: usize = 32;
 /// The number of chunks between two checkpoints.
 const CHECKPOINT_CHUNKS: usize = if cfg!(test) { 1 } else { 8 };
 /// A history of fewer operations is cheaper to check as a whole.
-const LONG_HISTORY: usize = if cfg!(test) { 0 } else { 1024 };
+const LONG_HISTORY: usize = if cfg!(test) { 1 } else { 1024 };
 
 /// A key-value history under construction. The caller chooses the unit of time.
 #[derive(Clone, Default)]
