@@ -60,7 +60,7 @@ enum Task {
     Instructions(instructions::Arguments),
     /// Measure synod-kv, or check it under kills and upgrades
     BenchServer(Forwarded),
-    /// Build `synod` with profile-guided optimisation (about 20 minutes) and print its folder
+    /// Build `synod` with profile-guided optimisation (about 45 CPU minutes) and print its folder
     Dist,
     /// Build the archive of a release, use it outside the checkout, and print its path
     Archive(archive::Arguments),

@@ -1,6 +1,6 @@
 //! Scales the memory and time limits of a run with its length.
 //!
-//! A run's memory use grows linearly with its length, and its CPU time quadratically. The base
+//! A run's memory use grows linearly with its length, and its CPU time at worst quadratically. The base
 //! limits are about 100 times the memory and thousands of times the CPU time that a standard run
 //! needs. So it is enough to scale the memory limit by a tenth of the length, and the time limit by
 //! the length.

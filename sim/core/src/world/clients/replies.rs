@@ -278,7 +278,7 @@ impl Clients {
             Refusal::Never | Refusal::SessionGone => None,
         };
         let state = &mut self.each[usize::from(client)];
-        // A replica that has served this check is probably only busy. A tour of the others would spend the
+        // A replica that has served this check is probably only busy. Trying the others would spend the
         // check's deadline on the timeouts of those that stay down.
         if let Some(index) = state.find(id.session, id.sequence)
             && let request = &mut state.requests[index]
