@@ -54,6 +54,8 @@ use crate::paxos::{self, HostKind, Synod, policies, prepared, versions};
 const ENGINE: u8 = 0;
 const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
+/// An epoch and its voters, which a node announces to its clients.
+const MEMBERS: u8 = 3;
 
 /// The start of a reply which says that an earlier `Busy` was for lack of disk space.
 const NO_SPACE: &[u8] = b"no space";
@@ -147,6 +149,8 @@ impl Subject for Forwarding {
             health: HealthMonitor::new(options.timeout),
             checks_contracts: setup.probe == ProbeLevel::Full,
             is_active: setup.option(APPLICATION.name) == Some("active"),
+            epoch: 0,
+            announced: BTreeMap::new(),
             position: Slot(0),
             stops: false,
             connecting: BTreeSet::new(),
@@ -264,6 +268,10 @@ struct FrontEnd {
     /// One bit for each of the next results of writes, lowest first. If it is set, the host drops the reply, as
     /// it does when a queue is full. No two neighbours are set.
     lost_replies: u32,
+    /// The epoch of the client's members.
+    epoch: u64,
+    /// The last epoch that each connected peer was told of.
+    announced: BTreeMap<Node, u64>,
     /// The highest position of an answer so far.
     position: Slot,
     /// A random number that identifies this boot.
@@ -303,6 +311,17 @@ impl Replica {
         }
         if events.iter().any(|event| matches!(event, Event::LeaseRead)) {
             report("lease-read");
+        }
+    }
+
+    /// Tells the client of `peer` of a new epoch, as the host does. Its own engine may be removed, and never learn of it.
+    fn announce_members(&mut self, peer: Node, out: &mut Vec<Output>) {
+        let announced = self.front.announced.entry(peer).or_default();
+        if let Some(status) = self.engine.membership()
+            && status.configuration.epoch > *announced
+        {
+            *announced = status.configuration.epoch;
+            out.push(send(peer, MEMBERS, &encode_members(&status)));
         }
     }
 
@@ -360,14 +379,7 @@ impl Process for Replica {
         match input {
             Input::Request { from, bytes } => {
                 if let Some(status) = self.engine.membership() {
-                    front.client.set_members(
-                        status
-                            .configuration
-                            .voters
-                            .iter()
-                            .map(|it| NodeId(it.node.0))
-                            .collect(),
-                    );
+                    front.on_members(&encode_members(&status));
                 }
                 front.on_request(now, from, bytes, out);
             }
@@ -375,6 +387,7 @@ impl Process for Replica {
                 front.last_connection.0 = front.last_connection.0.saturating_add(1);
                 front.connections.insert(peer, front.last_connection);
                 front.connecting.remove(&peer);
+                front.announced.remove(&peer);
                 front.client.on_connected(NodeId(peer.0));
             }
             Input::Disconnected { peer, .. } => {
@@ -391,14 +404,18 @@ impl Process for Replica {
                         },
                         out,
                     ),
-                    (Some((&REQUEST, rest)), Some(&from)) => self.step_engine(
-                        now,
-                        Input::Request {
-                            from,
-                            bytes: &rest.into(),
-                        },
-                        out,
-                    ),
+                    (Some((&REQUEST, rest)), Some(&client)) => {
+                        self.announce_members(from, out);
+                        self.step_engine(
+                            now,
+                            Input::Request {
+                                from: client,
+                                bytes: &rest.into(),
+                            },
+                            out,
+                        );
+                    }
+                    (Some((&MEMBERS, rest)), _) => front.on_members(rest),
                     (Some((&REPLY, rest)), _) => front.on_reply(now, from, rest),
                     _ => {}
                 }
@@ -543,6 +560,17 @@ impl FrontEnd {
         self.collect(now, call, Caller::Client(tag));
     }
 
+    /// Takes a list of voters, unless it is older than the known one.
+    fn on_members(&mut self, bytes: &[u8]) {
+        if let Some((epoch, voters)) = bytes.split_first_chunk()
+            && u64::from_le_bytes(*epoch) >= self.epoch
+        {
+            self.epoch = u64::from_le_bytes(*epoch);
+            self.client
+                .set_members(voters.iter().copied().map(NodeId).collect());
+        }
+    }
+
     fn collect(&mut self, now: Now, call: Call, caller: Caller) {
         let due = Mono(now.mono) + self.merge_delay;
         self.collected
@@ -636,6 +664,16 @@ impl FrontEnd {
             }
         }
     }
+}
+
+fn encode_members(MemberStatus { configuration, .. }: &MemberStatus) -> Vec<u8> {
+    let voters = configuration.voters.iter().map(|it| it.node.0);
+    configuration
+        .epoch
+        .to_le_bytes()
+        .into_iter()
+        .chain(voters)
+        .collect()
 }
 
 fn client_reply((_, session, sequence): Tag, result: Result<Answer, CallError>) -> ClientReply {
