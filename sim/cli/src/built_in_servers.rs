@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use synod_scenario::value::nearest;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::internal::EmbeddedServers;
@@ -12,7 +13,7 @@ const LIBRARY: &str = "client-lines";
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LocateError {
-    #[error("`{0}` is neither a file nor a built-in server; those are {known}", known = names().join(", "))]
+    #[error("`{0}` is neither a file nor a built-in server; {hint}the built-in ones are {known}", hint = suggestion(.0), known = names().join(", "))]
     Unknown(String),
     #[error(
         "cannot unpack the built-in servers into {0}: {1}; set XDG_CACHE_HOME to a writable folder"
@@ -29,6 +30,28 @@ pub(crate) fn names() -> Vec<&'static str> {
         Vec::from_iter(files().filter_map(|(path, _)| path.strip_suffix("/server.toml")));
     names.sort_unstable();
     names
+}
+
+fn suggestion(argument: &str) -> String {
+    let in_folder = format!("{argument}/server.toml");
+    let meant = if Path::new(&in_folder).is_file() {
+        Some(in_folder.as_str())
+    } else {
+        nearest(argument, names().into_iter())
+    };
+    meant.map_or(String::new(), |it| format!("did you mean `{it}`? "))
+}
+
+/// Returns the comment `# Needs ...` of a server file as a line of an error message, with a full path for the library.
+pub(crate) fn requirements_note(file: &Path) -> Option<String> {
+    let text = fs::read_to_string(file).ok()?;
+    let needs = text
+        .lines()
+        .find_map(|line| line.strip_prefix("# Needs "))?;
+    let library = file.with_file_name("..").join(LIBRARY);
+    let library = library.canonicalize().unwrap_or(library);
+    let needs = needs.replace(&format!("../{LIBRARY}"), &library.to_string_lossy());
+    Some(format!("\n  note: this server file needs {needs}"))
 }
 
 /// Returns the file that the argument of `--server` means. An existing file takes precedence.

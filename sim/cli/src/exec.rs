@@ -29,7 +29,7 @@ pub(crate) struct ExecOptions {
     exec: Option<String>,
     /// Test the unmodified Linux server that this file describes, or a built-in one such as `etcd` (see
     /// `synod new-harness --help`)
-    #[arg(long, global = true, env = "SYNOD_SERVER", value_name = "FILE", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
+    #[arg(long, global = true, env = "SYNOD_SERVER", value_name = "FILE|NAME", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
     server: Option<String>,
     /// With --exec, report a hang if a replica takes this long for one step. With --server or `run`, stop if a
     /// thread computes this long without a system call [default: 10s]

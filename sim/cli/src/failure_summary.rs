@@ -40,6 +40,7 @@ use synod_scenario::model::Scenario;
 use synod_sweep::job::JobReport;
 use synod_sweep::rerecord::typed_trace;
 
+pub(crate) use self::rows::shortened;
 use crate::event_filter::EventFilter;
 use counterexample::Counterexample;
 use lines::{Entry, final_states};
@@ -130,7 +131,7 @@ fn summary_parts(
     match anomaly {
         Some(anomaly) => out.push_str(&format!(": {anomaly}\n")),
         None if !suspects.has_trigger || !causes.contains(&(log.len() - 1)) => out.push('\n'),
-        None => out.push_str(&format!(": {}\n", rows::shortened(&last.text))),
+        None => out.push_str(&format!(": {}\n", shortened(&last.text))),
     }
     let scenario = scenario.or_else(|| scenario::in_library(&record.scenario));
     out.extend(scenario.as_ref().map(scenario::describe));

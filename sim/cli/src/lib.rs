@@ -176,7 +176,7 @@ pub enum Command {
     Diff(diff::DiffArgs),
     /// Write a bug report for each distinct failure of a sweep
     Triage(triage::TriageArgs),
-    /// Generate a project for testing your own engine, in Rust, Python, JavaScript or Go
+    /// Generate a server file, or a project that tests an engine in Rust, Python, JavaScript or Go
     NewHarness(new_harness::NewHarnessArgs),
     /// Print the JSON Schema of a result file, of scenario or server files, or of the step protocol
     Schema(schema::SchemaArgs),

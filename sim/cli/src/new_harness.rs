@@ -386,11 +386,20 @@ fn generate_server_file(
     if let Ok(schema) = crate::server_file::SCHEMA {
         write(&folder.join("server-v1.json"), schema)?;
     }
-    print_stderr(&format!(
-        "Put your server's command and requests into {}.",
-        file.display()
-    ));
-    Ok("synod sweep --server server.toml --seeds 0..20".to_owned())
+    if arguments.from.is_none() {
+        print_stderr(&format!(
+            "Put your server's command and requests into {}.",
+            file.display()
+        ));
+    }
+    let known = if folder.join("known.toml").exists() {
+        " --known known.toml"
+    } else {
+        ""
+    };
+    Ok(format!(
+        "synod sweep --server server.toml --seeds 0..20{known}"
+    ))
 }
 
 /// Writes a project for `--exec`, and returns the command that sweeps it.

@@ -28,14 +28,18 @@ pub(crate) fn install(
     spin_limit: Duration,
     needs_trial: bool,
 ) -> Result<(), CommandError> {
-    let server = synod_native::Server::load(file, spin_limit).map_err(CommandError::usage)?;
+    let unusable = |error: &dyn std::fmt::Display| {
+        let note = crate::built_in_servers::requirements_note(file).unwrap_or_default();
+        CommandError::usage(error.to_string().trim_end().to_owned() + &note)
+    };
+    let server = synod_native::Server::load(file, spin_limit).map_err(|it| unusable(&it))?;
     if needs_trial {
         server
             .warnings()
             .iter()
             .for_each(|it| crate::terminal::warn(it));
         synod_native::internal::cpu_caveat().inspect(|caveat| crate::terminal::note(caveat));
-        server.check_start().map_err(CommandError::usage)?;
+        server.check_start().map_err(|it| unusable(&it))?;
     }
     server.install().map_err(CommandError::usage)
 }

@@ -586,9 +586,9 @@ impl ProgressListener for TerminalProgress<'_> {
                     untagged(&failure.message),
                 );
                 let line = format!(
-                    "found {} in {run}: {:.200}",
+                    "found {} in {run}: {}",
                     failure.fingerprint,
-                    message.lines().next().unwrap_or_default()
+                    crate::failure_summary::shortened(message.lines().next().unwrap_or_default())
                 );
                 terminal::progress_line(self.global, &line);
                 self.bar.println(line);

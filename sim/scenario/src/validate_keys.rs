@@ -368,7 +368,7 @@ impl KeyValidator<'_> {
                 value.span(),
                 format!("the server file does not list `{word}` for `{name}`"),
                 "passed on as it is",
-                format!("{hint}it lists {}", listed.join(", ")),
+                format!("{hint}it lists `{}`", listed.join("`, `")),
             ));
         }
     }

@@ -18,7 +18,11 @@ fn a_name_selects_the_built_in_file_unless_a_file_has_that_name() {
             &variables,
         )
     };
-    assert_rejected(&sweep("etdc"), 2, &["neither a file nor", "etcd, "]);
+    assert_rejected(
+        &sweep("etdc"),
+        2,
+        &["neither a file nor", "did you mean `etcd`?", "consul, "],
+    );
     fs::create_dir(folder.path().join("mini-broker")).unwrap();
     // The scenario is looked up only after the server has started.
     assert_rejected(&sweep("mini-broker"), 2, &["no scenario"]);
@@ -29,7 +33,13 @@ fn a_name_selects_the_built_in_file_unless_a_file_has_that_name() {
 #[test]
 fn a_copy_has_its_own_name_and_all_its_files() {
     let folder = folder();
-    run(folder.path(), "new-harness mine --server-file --from nats");
+    let created = run(folder.path(), "new-harness mine --server-file --from nats");
+    assert!((created.stdout + &created.stderr).contains("--known known.toml"));
+    assert_rejected(
+        &run(folder.path(), "sweep --server mine"),
+        2,
+        &["did you mean `mine/server.toml`?"],
+    );
     let file = fs::read_to_string(folder.path().join("mine/server.toml")).unwrap();
     assert!(
         file.contains("name = \"mine\"") && !file.contains("../"),
@@ -43,4 +53,24 @@ fn a_copy_has_its_own_name_and_all_its_files() {
     ] {
         assert!(folder.path().join("mine").join(used).is_file(), "{used}");
     }
+}
+
+#[test]
+fn a_missing_program_is_named_once_with_the_requirements() {
+    let folder = folder();
+    let empty = folder.path().display().to_string();
+    let variables = [("XDG_CACHE_HOME", empty.as_str()), ("PATH", &empty)];
+    let output = run_with(
+        folder.path(),
+        &["sweep", "--server", "synod-kv"],
+        &variables,
+    );
+    assert_rejected(&output, 2, &["this server file needs synod-kv"]);
+    assert_eq!(
+        output
+            .stderr
+            .matches("cannot find the program `synod-kv`")
+            .count(),
+        1
+    );
 }

@@ -16,7 +16,7 @@ const TEXT_MAX: usize = 210;
 
 /// Cuts `text` to at most [`TEXT_MAX`] characters by dropping its quotes, of which a JSON message has
 /// many, and then its middle.
-pub(super) fn shortened(text: &str) -> String {
+pub(crate) fn shortened(text: &str) -> String {
     if text.chars().count() <= TEXT_MAX {
         return text.to_owned();
     }

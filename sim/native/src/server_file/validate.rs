@@ -2,6 +2,7 @@
 
 mod client;
 
+use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 use std::path::Path;
 
@@ -357,6 +358,7 @@ impl Validator<'_> {
         let file = self.file;
         let trial = trial_setup(file);
         let placeholders = Placeholders::new(file, folder, &trial, Node(0));
+        let mut checked = BTreeSet::new();
         for command in file.commands() {
             let Some(words) = placeholders.words(command) else {
                 self.require(
@@ -371,7 +373,7 @@ impl Validator<'_> {
             let help =
                 "put it on PATH, or give the path of an executable file, relative to this file";
             self.require(
-                find_program(&words[0], folder).is_some(),
+                !checked.insert(words[0].clone()) || find_program(&words[0], folder).is_some(),
                 command.place(),
                 &title,
                 help,
