@@ -90,7 +90,7 @@ pub const PIDS: IdMapping = IdMapping {
 };
 
 /// Labels a message. Kinds use the scenario library's names where possible, so its faults match.
-fn label<const S: bool>(message: &Message<Command<S>>) -> MessageLabel {
+fn label<const S: bool>(message: &Message<Command<S>>, leads: bool) -> MessageLabel {
     let (kind, ballot) = match message {
         Message::SequencePaxos(message) => match &message.msg {
             PaxosMsg::PrepareReq { .. } => ("prepare-req", None),
@@ -105,9 +105,10 @@ fn label<const S: bool>(message: &Message<Command<S>>) -> MessageLabel {
             PaxosMsg::ProposalForward(_) => ("proposal-forward", None),
             _ => ("other", None),
         },
-        Message::BLE(message) => match message.msg {
+        Message::BLE(message) => match &message.msg {
             HeartbeatMsg::Request(_) => ("heartbeat", None),
-            HeartbeatMsg::Reply(_) => ("heartbeat-reply", None),
+            // No other message shows that an idle leader still leads.
+            HeartbeatMsg::Reply(reply) => ("heartbeat-reply", leads.then_some(reply.ballot)),
         },
     };
     // The initial ballot belongs to no replica.
@@ -262,7 +263,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         for message in version::take_messages(engine) {
             let to = PIDS.node(message.get_receiver()).expect("a replica's id");
             let bytes = bincode::serialize(&(self.id, &message)).expect("serialising cannot fail");
-            host.send(to, label(&message), &bytes, SendPolicy::WhenStored);
+            host.send(to, label(&message, leads), &bytes, SendPolicy::WhenStored);
         }
     }
 
