@@ -378,7 +378,8 @@ fn every_built_in_scenario_can_run_100_times_longer() {
 #[test]
 #[ignore = "long"]
 fn a_longer_run_has_more_operations_and_faults_at_the_same_rate() {
-    let sets = ["longer=10".to_owned()];
+    // Layers run once, and postpone the heal by a time that does not scale.
+    let sets = ["layer=[]", "longer=10"].map(str::to_owned);
     let mut faults = [0; 2];
     for (name, text) in embedded::files() {
         let read = |sets: &[String]| parse(name, text, sets, &names()).map(without_kit_options);
@@ -389,7 +390,8 @@ fn a_longer_run_has_more_operations_and_faults_at_the_same_rate() {
             );
             continue;
         };
-        let plan = draw(&read(&[]).expect("the scenario is valid"), 7);
+        assert_valid(&draw(&read(&sets[1..]).expect("the scenario is valid"), 7));
+        let plan = draw(&read(&sets[..1]).expect("the scenario is valid"), 7);
         let long = draw(&longer, 7);
         assert_valid(&long);
         assert_round_trip(&long);
