@@ -13,7 +13,7 @@ const LIBRARY: &str = "client-lines";
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LocateError {
-    #[error("`{0}` is neither a file nor a built-in server; {hint}the built-in ones are {known}", hint = suggestion(.0), known = names().join(", "))]
+    #[error("`{0}` is neither a server file nor a built-in server; {hint}the built-in ones are {known}", hint = suggestion(.0), known = names().join(", "))]
     Unknown(String),
     #[error(
         "cannot unpack the built-in servers into {0}: {1}; set XDG_CACHE_HOME to a writable folder"
@@ -54,9 +54,12 @@ pub(crate) fn requirements_note(file: &Path) -> Option<String> {
     Some(format!("\n  note: this server file needs {needs}"))
 }
 
-/// Returns the file that the argument of `--server` means. An existing file takes precedence.
+/// Returns the file that the argument of `--server` means. An existing file takes precedence, unless it
+/// is a program: the current folder often has the server's own binary.
 pub(crate) fn locate(argument: &str) -> Result<PathBuf, LocateError> {
-    if argument.contains(['/', '.']) || Path::new(argument).is_file() {
+    if argument.contains(['/', '.'])
+        || fs::read(argument).is_ok_and(|it| !it.starts_with(b"\x7fELF"))
+    {
         return Ok(argument.into());
     }
     if !names().contains(&argument) {

@@ -1,9 +1,13 @@
 //! `--server`: tests an unmodified Linux server, on the one platform that has the runner.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use crate::built_in_servers::requirements_note;
 use crate::terminal::CommandError;
+
+static FILE: OnceLock<PathBuf> = OnceLock::new();
 
 /// The error on a platform without the runner.
 #[derive(Debug, thiserror::Error)]
@@ -28,18 +32,15 @@ pub(crate) fn install(
     spin_limit: Duration,
     needs_trial: bool,
 ) -> Result<(), CommandError> {
-    let unusable = |error: &dyn std::fmt::Display| {
-        let note = crate::built_in_servers::requirements_note(file).unwrap_or_default();
-        CommandError::usage(error.to_string().trim_end().to_owned() + &note)
-    };
-    let server = synod_native::Server::load(file, spin_limit).map_err(|it| unusable(&it))?;
+    FILE.get_or_init(|| file.to_owned());
+    let server = synod_native::Server::load(file, spin_limit).map_err(unusable)?;
     if needs_trial {
         server
             .warnings()
             .iter()
             .for_each(|it| crate::terminal::warn(it));
         synod_native::internal::cpu_caveat().inspect(|caveat| crate::terminal::note(caveat));
-        server.check_start().map_err(|it| unusable(&it))?;
+        server.check_start().map_err(unusable)?;
     }
     server.install().map_err(CommandError::usage)
 }
@@ -47,6 +48,15 @@ pub(crate) fn install(
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub(crate) fn install(_: &Path, _: Duration, _: bool) -> Result<(), CommandError> {
     Err(CommandError::usage(UnsupportedPlatform))
+}
+
+/// Reports that the server or its client cannot run, with the requirements that its file states.
+pub(crate) fn unusable(error: impl ToString) -> CommandError {
+    let note = FILE
+        .get()
+        .and_then(|file| requirements_note(file))
+        .unwrap_or_default();
+    CommandError::usage(error.to_string().trim_end().to_owned() + &note)
 }
 
 /// Returns the exit `status` of a command, unless the runner has given up one of its runs.

@@ -97,7 +97,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
                 .map(|message| ((record.verdict, is_wrong_result), message));
         });
         server.take_error().map_or(Ok((trial, failure)), |error| {
-            Err(CommandError::usage(error))
+            Err(crate::server_file::unusable(error))
         })
     };
     let (mut trial, failure) = observe(text)?;

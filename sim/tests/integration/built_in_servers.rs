@@ -21,7 +21,11 @@ fn a_name_selects_the_built_in_file_unless_a_file_has_that_name() {
     assert_rejected(
         &sweep("etdc"),
         2,
-        &["neither a file nor", "did you mean `etcd`?", "consul, "],
+        &[
+            "neither a server file nor",
+            "did you mean `etcd`?",
+            "consul, ",
+        ],
     );
     fs::create_dir(folder.path().join("mini-broker")).unwrap();
     // The scenario is looked up only after the server has started.
@@ -58,7 +62,8 @@ fn a_copy_has_its_own_name_and_all_its_files() {
 #[test]
 fn a_missing_program_is_named_once_with_the_requirements() {
     let folder = folder();
-    let empty = folder.path().display().to_string();
+    fs::write(folder.path().join("synod-kv"), "\x7fELF is no server file").unwrap();
+    let empty = folder.path().join("empty").display().to_string();
     let variables = [("XDG_CACHE_HOME", empty.as_str()), ("PATH", &empty)];
     let output = run_with(
         folder.path(),
