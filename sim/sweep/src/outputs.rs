@@ -215,6 +215,18 @@ fn parent(path: &Path) -> &Path {
 /// Tests whether files can be created in an existing folder. Permission bits cannot tell that:
 /// they ignore read-only mounts and access control lists.
 fn probe_folder(path: &Path) -> io::Result<()> {
+    // An unnamed file leaves nothing behind if the process is killed here. Some file systems have none.
+    #[cfg(target_os = "linux")]
+    {
+        use std::os::unix::fs::OpenOptionsExt;
+        let unnamed = File::options()
+            .write(true)
+            .custom_flags(nix::libc::O_TMPFILE)
+            .open(path);
+        if unnamed.is_ok() {
+            return Ok(());
+        }
+    }
     // Shards on several machines may probe one shared folder at the same time.
     let probe = path.join(format!(".synod-{:016x}", RandomState::new().hash_one(())));
     File::create_new(&probe)?;
