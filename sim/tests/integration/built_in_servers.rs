@@ -63,8 +63,11 @@ fn a_copy_has_its_own_name_and_all_its_files() {
 fn a_missing_program_is_named_once_with_the_requirements() {
     let folder = folder();
     fs::write(folder.path().join("synod-kv"), "\x7fELF is no server file").unwrap();
-    let empty = folder.path().join("empty").display().to_string();
-    let variables = [("XDG_CACHE_HOME", empty.as_str()), ("PATH", &empty)];
+    let cache = folder.path().join("cache").display().to_string();
+    let variables = [
+        ("XDG_CACHE_HOME", cache.as_str()),
+        ("PATH", "/usr/bin:/bin"),
+    ];
     let output = run_with(
         folder.path(),
         &["sweep", "--server", "synod-kv"],
