@@ -2,9 +2,12 @@
 //! catch-up.
 //!
 //! At most a single catch-up request is in flight. After a timeout it goes to the next peer, so an
-//! unresponsive source does not block progress. Every retry is answered in full, so the timeout
-//! persists across requests. It grows while replies are late, until a request that was not retried
-//! gives a new round-trip time (Karn and Partridge, SIGCOMM '87).
+//! unresponsive source does not block progress. Only the source of a snapshot gets a second request
+//! first, or each lost chunk would cost a timeout for every peer that is down.
+//!
+//! Every retry is answered in full, so the timeout persists across requests. It grows while replies
+//! are late, until a request that was not retried gives a new round-trip time (Karn and Partridge,
+//! SIGCOMM '87).
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -24,6 +27,8 @@ struct CatchUpRequest {
     again_at: Mono,
     /// The number of consecutive timeouts.
     failures: u32,
+    /// Whether `source` sent a snapshot chunk just before this request.
+    follows_chunk: bool,
 }
 
 /// The gap between the local log and a peer's commit index. It is discarded once it is closed,
@@ -123,6 +128,7 @@ impl ChosenLog {
                 asked_at: now,
                 again_at: now + self.timeout,
                 failures: 0,
+                follows_chunk: true,
             });
         }
     }
@@ -135,6 +141,7 @@ impl ChosenLog {
         {
             fetch.again_at = now;
             fetch.failures = 0;
+            fetch.follows_chunk = false;
         }
     }
 
@@ -217,6 +224,7 @@ impl ChosenLog {
         let missing = self.missing?;
         let source = match missing.fetch {
             Some(fetch) if now < fetch.again_at => return None,
+            Some(fetch) if fetch.follows_chunk => fetch.source,
             Some(fetch) if !probe.flip(Bug::CatchupSourceNeverRotates, true, false) => fetch.source,
             Some(fetch) => {
                 let next = peers.clone().find(|peer| *peer > fetch.source);
@@ -236,6 +244,7 @@ impl ChosenLog {
             asked_at: now,
             again_at: now + self.timeout,
             failures,
+            follows_chunk: false,
         });
         self.missing = Some(CatchUpState { fetch, ..missing });
         Some(source)
@@ -300,6 +309,23 @@ mod tests {
         let awaits = [(1, 0), (2, 0), (2, 1)]
             .map(|(source, from)| librarian.awaits(NodeId(source), Slot(from)));
         assert_eq!(awaits, [false, true, false]);
+    }
+
+    #[test]
+    fn source_of_a_snapshot_is_asked_twice_unless_it_lacks_the_data() {
+        let peers = [NodeId(1), NodeId(2)];
+        let ask = |log: &mut ChosenLog, now| {
+            log.start_request(Mono(now), peers.into_iter(), &mut FullProbe::default())
+        };
+        let mut log = empty();
+        log.on_peer_commit_index(Slot(3), NodeId(2));
+        log.continue_with_source(NodeId(2), Mono(0));
+        assert_eq!(ask(&mut log, 5), Some(NodeId(2)));
+        assert_eq!(ask(&mut log, 10), Some(NodeId(1)));
+
+        log.continue_with_source(NodeId(1), Mono(11));
+        log.skip_source(Mono(12));
+        assert_eq!(ask(&mut log, 12), Some(NodeId(2)));
     }
 
     #[test]
