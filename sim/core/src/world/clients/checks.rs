@@ -83,6 +83,7 @@ impl ClientChecks {
         timeout: Span,
     ) -> usize {
         *self = self.for_audit();
+        clients.each[usize::from(self.audit_reader().0)].reads_since = ctx.now;
         let keys = clients.audit_keys();
         for key in &keys {
             let read =

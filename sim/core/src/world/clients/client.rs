@@ -249,6 +249,8 @@ pub(crate) struct ClientState {
     pub favourite: Option<Node>,
     /// The replica that last answered a request of a check.
     pub served_check: Option<Node>,
+    /// When the client began its latest round of reads of every key.
+    pub reads_since: Instant,
     /// How often the client has doubled its attempt timeout, because a write that tests progress was
     /// acknowledged after that timeout.
     pub timeout_doublings: u8,
@@ -278,6 +280,7 @@ impl ClientState {
             seen: vec![None; keys],
             favourite: None,
             served_check: None,
+            reads_since: Instant(0),
             timeout_doublings: 0,
             lanes: Vec::new(),
             bursts: Vec::new(),

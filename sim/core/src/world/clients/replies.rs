@@ -250,6 +250,16 @@ impl Clients {
                     client: state.number,
                     outcome,
                 });
+                // The history now has this round's read of the key, so a retry would only add load.
+                if past.purpose == Purpose::Audit
+                    && past.since.time >= state.reads_since
+                    && let Some(retry) = state.requests.iter().position(|it| {
+                        (it.purpose, it.attempts, it.only_to) == (Purpose::Audit, 0, None)
+                            && it.call == past.call
+                    })
+                {
+                    self.end_at(ctx, client, retry, outcome.clone());
+                }
             }
             (Some(Return::Value(first)), Return::Value(second)) if first != second => {
                 self.reread += 1;
