@@ -34,6 +34,7 @@ use crate::safety_contract;
 use crate::time::{Mono, Now};
 
 /// A group takes no further record once it has this many bytes, because one step encodes it.
+/// It still fills its first block: the space that a node reserves does not allow for a block per record.
 const GROUP_TARGET_BYTES: Limit<usize> = limit!("write-group-bytes", 4 << 20, 1..=2048);
 
 /// The writer's initial state, from recovery.
@@ -432,11 +433,14 @@ impl LogWriter {
     /// Moves as many queued records into `payload` as fit at `place`, and returns their number.
     fn fill_payload(&mut self, place: WritePosition) -> u64 {
         let capacity = place.capacity();
+        let block_capacity = self.alignment.align(1) as usize * sector::PAYLOAD_BYTES;
         let mut count = 0;
         self.payload.clear();
         while let Some(next) = self.queue.front() {
-            let is_long = GROUP_TARGET_BYTES.is_reached_by(self.payload.len());
-            if is_long || self.payload.len() + record::encoded_len(next) > capacity {
+            let length = self.payload.len() + record::encoded_len(next);
+            let is_long =
+                length > block_capacity && GROUP_TARGET_BYTES.is_reached_by(self.payload.len());
+            if is_long || length > capacity {
                 break;
             }
             record::put(&mut self.payload, next);
