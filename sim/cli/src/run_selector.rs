@@ -100,7 +100,8 @@ impl RunSelector {
             ([], [(name, own)]) if *own == seed => name.clone(),
             ([], [(_, seed)]) => {
                 return Err(format!(
-                    "`{argument}` is a reproducer with a fixed seed: use --seed {seed}"
+                    "`{argument}` is a reproducer, which runs only with its own seed, {seed}; \
+                     for another seed, name its scenario"
                 ));
             }
             _ => return Err(ambiguous_scenario_message(argument, &selection.all())),

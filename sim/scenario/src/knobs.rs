@@ -12,7 +12,7 @@ use synod_adapter::assert::internal::{Knob, KnobSetting, KnobValues, knobs};
 use synod_adapter::{Node, Subject, catalog};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-pub(crate) use self::section::{KEY, TABLE, lower_chances, take_values};
+pub(crate) use self::section::{KEY, TABLE, absent_replicas, lower_chances, take_values};
 use crate::adaptive::log_uniform;
 use crate::choices::PPM_CERTAIN;
 use crate::model::Scenario;

@@ -299,6 +299,10 @@ fn read_cell<'i>(
         layers.attach(&mut scenario.conditions, source);
         let content_hash = content_hash(whole.get_ref(), &scenario);
         scenario.own.extend(knobs);
+        if !is_reproducer {
+            let replicas = scenario.replicas().max();
+            warnings.extend(crate::knobs::absent_replicas(whole.get_ref(), replicas));
+        }
         return Ok(LoadedCell {
             scenario,
             content_hash,

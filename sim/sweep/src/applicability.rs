@@ -130,7 +130,7 @@ pub fn why_inapplicable(
     }
     if let Some(name) = foreign_knob(scenario, subject) {
         return Some(format!(
-            "{scenario_name} sets `knobs.{name}`, which `{}` does not have",
+            "{scenario_name} cannot run with `knobs.{name}`, which `{}` does not have",
             subject.name()
         ));
     }

@@ -83,3 +83,24 @@ fn an_invalid_knob_is_rejected_except_in_a_reproducer() {
         );
     }
 }
+
+#[test]
+fn a_knob_of_an_absent_replica_gets_a_warning() {
+    let folder = folder();
+    for (replica, is_absent) in [("r3", false), ("r4", true)] {
+        write_scenario(
+            folder.path(),
+            "one",
+            &format!("[knobs]\nbatch.{replica} = 2\n"),
+        );
+        let result = run(folder.path(), "scenario check one.toml");
+        let warning = format!("a knob is set for {replica}, but the cluster has 3 replicas");
+        assert_eq!(result.status, Some(0), "{}", result.stderr);
+        assert_eq!(
+            result.stderr.contains(&warning),
+            is_absent,
+            "{}",
+            result.stderr
+        );
+    }
+}

@@ -59,7 +59,7 @@ pub(crate) fn take_values(
                     .map(|knob| knob.name)
                     .chain([CHANCE, REPLICA_CHANCE]);
                 let help = format!(
-                    "{}`synod sweep --coverage` lists the knobs",
+                    "{}`synod sweep --coverage` lists the knobs that the default suite draws",
                     suggest(name.get_ref(), known)
                 );
                 problems.push(Problem::at(
@@ -74,11 +74,44 @@ pub(crate) fn take_values(
     options
 }
 
+/// Returns a warning for each value that `document` gives to a replica beyond the first `replicas`.
+pub(crate) fn absent_replicas(document: &DeTable<'_>, replicas: i64) -> Vec<Problem> {
+    let section = document.get(KEY).and_then(|it| it.get_ref().as_table());
+    let by_replica = section
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| TABLE.key(name.get_ref()).is_none())
+        .filter_map(|(_, value)| value.get_ref().as_table());
+    let absent = (0..9).filter(|number| i64::from(*number) >= replicas);
+    let absent = Vec::from_iter(absent.map(|number| Node(number).to_string()));
+    by_replica
+        .flatten()
+        .filter(|(replica, _)| absent.iter().any(|it| it == replica.get_ref()))
+        .map(|(replica, _)| {
+            Problem::at(
+                replica.span(),
+                format!("a knob is set for {replica}, but the cluster has {replicas} replicas"),
+                "no effect",
+                "name another replica, or raise `cluster.replicas`",
+            )
+        })
+        .collect()
+}
+
 fn read(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<SubjectSettings, Problem> {
     let option =
         |suffix: &str, text: String| (format!("{PREFIX}{}{suffix}", knob.name), Choice(vec![text]));
     let replicas = match value.get_ref() {
         DeValue::Table(replicas) if knob.is_per_replica => replicas,
+        DeValue::Table(_) => {
+            let (name, low) = (knob.name, knob.range.start());
+            return Err(Problem::at(
+                value.span(),
+                format!("the knob `{name}` cannot differ between replicas"),
+                "a value for one replica",
+                format!("all replicas share this knob: write {name} = {low}"),
+            ));
+        }
         DeValue::String(word) if word == DEFAULT => {
             return Ok([option("", DEFAULT.to_owned())].into());
         }
@@ -113,7 +146,7 @@ fn read_number(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<String, Prob
         let (name, low, high) = (knob.name, knob.range.start(), knob.range.end());
         let help = match knob.is_per_replica {
             true => format!("write {name} = {low}, {name} = \"{DEFAULT}\", {name}.r1 = {low} or {name}.r1 = [{low}, {high}]"),
-            false => format!("all replicas share this knob: write {name} = {low} or {name} = \"{DEFAULT}\""),
+            false => format!("write {name} = {low} or {name} = \"{DEFAULT}\""),
         };
         Problem::at(value.span(), format!("the knob `{name}` takes an integer from {low} to {high}"), "invalid value", help)
     })
