@@ -67,6 +67,7 @@ mod operator;
 mod overrides;
 mod panics;
 mod recording_choices;
+mod removed_replicas;
 mod replica_lag;
 mod script_order;
 mod scripts;
