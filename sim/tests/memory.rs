@@ -5,15 +5,13 @@
 #![cfg(target_os = "linux")]
 
 use std::fmt::Write;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use nix::sys::resource::{UsageWho, getrusage};
 
 /// The value of `--memory`, in bytes.
 const LIMIT_BYTES: u64 = 64_000_000;
-
-/// The allowance for the program itself and the history.
-const OVERHEAD_BYTES: u64 = 24_000_000;
 
 /// Returns a queue history that needs an exponential search. Each of `values` values is enqueued
 /// twice, all concurrently, and then dequeued sequentially. The last dequeue returns a value that
@@ -42,15 +40,12 @@ fn hard_history(values: u32) -> String {
     history
 }
 
-#[test]
-fn peak_memory_is_close_to_the_limit() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be created");
-    let file = folder.path().join("hard.jsonl");
-    std::fs::write(&file, hard_history(11)).expect("the file is writable");
+/// Checks `file` until the search exhausts `limit_bytes`, and returns the peak of all children so far.
+fn peak_bytes(file: &Path, limit_bytes: u64) -> u64 {
     let status = Command::new(env!("CARGO_BIN_EXE_synod"))
         .args(["check-history", "--model", "queue", "--memory"])
-        .arg((LIMIT_BYTES / 1_000_000).to_string())
-        .arg(&file)
+        .arg((limit_bytes / 1_000_000).to_string())
+        .arg(file)
         .stdout(Stdio::null())
         .status()
         .expect("the command starts");
@@ -60,9 +55,19 @@ fn peak_memory_is_close_to_the_limit() {
         "the search should exhaust its memory"
     );
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("getrusage succeeds");
-    let peak = u64::try_from(usage.max_rss()).expect("the peak is not negative") * 1024;
+    u64::try_from(usage.max_rss()).expect("the peak is not negative") * 1024
+}
+
+#[test]
+fn peak_memory_is_close_to_the_limit() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let file = folder.path().join("hard.jsonl");
+    std::fs::write(&file, hard_history(11)).expect("the file is writable");
+    // The resident part of the program itself depends on the build and on the page cache.
+    let overhead = peak_bytes(&file, 1_000_000);
+    let growth = peak_bytes(&file, LIMIT_BYTES) - overhead;
     assert!(
-        (LIMIT_BYTES * 2 / 3..LIMIT_BYTES + OVERHEAD_BYTES).contains(&peak),
-        "the limit is {LIMIT_BYTES} bytes, and the peak was {peak}"
+        (LIMIT_BYTES * 2 / 3..LIMIT_BYTES).contains(&growth),
+        "the limit is {LIMIT_BYTES} bytes, and the search took {growth}"
     );
 }
