@@ -18,6 +18,9 @@ const MAX_RISE_PERCENT: u64 = 3;
 const ENGINE_COMMANDS: u64 = 100_000;
 /// The commands in one pipeline of the server's client, and the number of pipelines.
 const PIPELINE: usize = 200;
+/// Thread timing can split a pipeline into more batches, which adds up to 3% to a count. The lowest
+/// count of this many runs is used.
+const SERVER_RUNS: usize = 5;
 
 /// The arguments of `instructions`.
 #[derive(clap::Args)]
@@ -97,24 +100,28 @@ fn simulator() -> Result<u64> {
 }
 
 fn server() -> Result<u64> {
-    let (counter, data) = (Callgrind::new()?, TempDir::new()?);
     // Otherwise `rustix` asks the kernel for the vDSO, which valgrind has unmapped.
     let program = build(
         "-p synod-kv --features rustix/use-libc-auxv --bin",
         "synod-kv",
     )?;
+    (0..SERVER_RUNS).try_fold(u64::MAX, |lowest, _| Ok(lowest.min(server_run(&program)?)))
+}
+
+fn server_run(program: &Path) -> Result<u64> {
+    let (counter, data) = (Callgrind::new()?, TempDir::new()?);
     for line in [
         "init --cluster cluster.toml 127.0.0.1:1",
         "format --cluster cluster.toml --node r1 --dir r1",
     ] {
         process::stdout(
-            Command::new(&program)
+            Command::new(program)
                 .args(line.split(' '))
                 .current_dir(&data),
         )?;
     }
     let mut node = counter
-        .command(&program)
+        .command(program)
         .args("start --dir r1 --listen 127.0.0.1:0 --resp 127.0.0.1:0 --format json".split(' '))
         .env("RUST_LOG", "error")
         .current_dir(&data)
