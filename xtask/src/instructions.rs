@@ -105,10 +105,13 @@ fn server() -> Result<u64> {
         "-p synod-kv --features rustix/use-libc-auxv --bin",
         "synod-kv",
     )?;
-    (0..SERVER_RUNS).try_fold(u64::MAX, |lowest, _| Ok(lowest.min(server_run(&program)?)))
+    (0..SERVER_RUNS).try_fold(u64::MAX, |lowest, _| {
+        Ok(lowest.min(count_per_set(&program)?))
+    })
 }
 
-fn server_run(program: &Path) -> Result<u64> {
+/// Runs one node under callgrind, and returns its instructions per `SET`.
+fn count_per_set(program: &Path) -> Result<u64> {
     let (counter, data) = (Callgrind::new()?, TempDir::new()?);
     for line in [
         "init --cluster cluster.toml 127.0.0.1:1",
