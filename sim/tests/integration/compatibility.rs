@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use crate::run_binary::{CommandOutput, folder, run, run_with};
 use serde_json::Value;
 
+mod feeds;
 mod servers;
 mod step_protocol;
 
-const RELEASES: [&str; 4] = ["0.1.0", "0.1.1", "0.1.2", "0.1.3"];
+const RELEASES: [&str; 5] = ["0.1.0", "0.1.1", "0.1.2", "0.1.3", "0.1.4"];
 
 fn fixtures_of(release: &str, kind: &str) -> PathBuf {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
@@ -69,6 +70,20 @@ fn assert_contains(now: &Value, released: &Value, path: &str) {
             }
         }
         _ => assert_eq!(now, released, "{path}"),
+    }
+}
+
+/// Merges the folder `results` in `parent`, which has failing runs, and asserts that its totals stay the same.
+fn assert_merged_alike(parent: &Path) {
+    let temp = folder();
+    let merged = temp.path().join("merged");
+    let command = ["merge", "results", "--out", merged.to_str().expect("UTF-8")];
+    output(run_with(parent, &command, &[]), 1);
+    let now = json(&read(merged.join("summary.json")));
+    let released = json(&read(parent.join("results/summary.json")));
+    for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
+        assert!(!released[key].is_null(), "the fixture lacks {key}");
+        assert_contains(&now[key], &released[key], key);
     }
 }
 

@@ -9,6 +9,7 @@
 //! | `*.inspect.json` | The release's output of `inspect`. |
 
 mod commands;
+mod first_machine_version;
 mod machine_version_2;
 mod version_3;
 

@@ -1,4 +1,4 @@
-//! The server files of release 0.1.3, and the results of its sweep of a server, still open.
+//! The server files of the releases, and the results of a sweep of a server by 0.1.3, still open.
 //!
 //! | fixture | origin |
 //! |---|---|
@@ -10,28 +10,36 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
-use super::{assert_contains, fixtures_of, json, output, read};
+use super::{assert_merged_alike, fixtures_of, json, output, read};
 use crate::run_binary::{assert_rejected, folder, run, run_with};
 
-const PROGRAMS: &str =
-    "etcd etcdctl java my-server nats-server python3 synod-kv synod-kv-released valkey-server";
+const PROGRAMS: &str = "consul epmd erl etcd etcdctl initdb java mongod my-server nats-server postgres python3 \
+     rabbitmq-server synod-kv synod-kv-released valkey-server vault";
 
 #[test]
 fn server_files_start_their_programs_as_the_release_did() {
-    let (files, stubs) = (fixtures_of("0.1.3", "server-files"), folder());
+    for release in ["0.1.3", "0.1.4"] {
+        assert_started_alike(&fixtures_of(release, "server-files"));
+    }
+}
+
+fn assert_started_alike(files: &Path) {
+    let stubs = folder();
     for program in PROGRAMS.split(' ').map(|it| stubs.path().join(it)) {
         fs::write(&program, "#!/bin/sh\necho \"started with $*\" >&2; exit 3").unwrap();
         fs::set_permissions(program, fs::Permissions::from_mode(0o755)).unwrap();
     }
     let path = format!("{}:/usr/bin:/bin", stubs.path().display());
     let expected = read(files.with_extension("txt"));
-    assert_eq!(
-        expected.lines().count(),
-        fs::read_dir(&files).unwrap().count()
-    );
+    let paths = fs::read_dir(files)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let server_files = paths.filter(|path| path.extension() == Some("toml".as_ref()));
+    assert_eq!(expected.lines().count(), server_files.count());
     for (file, started) in expected.lines().map(|it| it.split_once(": ").unwrap()) {
-        let result = run_with(&files, &["--server", file, "sweep"], &[("PATH", &path)]);
+        let result = run_with(files, &["--server", file, "sweep"], &[("PATH", &path)]);
         let folder = files.canonicalize().unwrap().display().to_string();
         assert_rejected(
             &result,
@@ -54,15 +62,8 @@ fn reproducers_of_a_server_fail_their_check() {
 
 #[test]
 fn result_folder_of_a_server_is_merged_and_triaged() {
-    let (server, temp) = (fixtures_of("0.1.3", "server"), folder());
-    let merged = temp.path().join("merged");
-    let command = ["merge", "results", "--out", merged.to_str().unwrap()];
-    output(run_with(&server, &command, &[]), 1);
-    let now = json(&read(merged.join("summary.json")));
-    let released = json(&read(server.join("results/summary.json")));
-    for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
-        assert_contains(&now[key], &released[key], key);
-    }
+    let server = fixtures_of("0.1.3", "server");
+    assert_merged_alike(&server);
     let issue = output(run(&server, "triage results"), 0);
     assert!(
         issue.contains("synod-fingerprint: linearizability-8b71507e"),
