@@ -25,8 +25,8 @@ use rustdoc::Libraries;
 use shape::Shape;
 use signature::Signatures;
 
-/// The commit of the latest release, 0.1.3. It has the API of all earlier ones.
-const LATEST_RELEASE: &str = "5e045953";
+/// The commit of the latest release, 0.1.4. It has the API of all earlier ones.
+const LATEST_RELEASE: &str = "acf6c40a";
 
 /// The arguments of `check-api`.
 #[derive(clap::Args)]
