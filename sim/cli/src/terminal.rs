@@ -180,7 +180,6 @@ pub fn warn(message: &str) {
 }
 
 /// Prints a note to standard error.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) fn note(message: &str) {
     print_stderr(&format!("note: {message}"));
 }

@@ -42,7 +42,8 @@ impl FaultInjector<'_, '_> {
     pub fn end_fault_phase(&mut self, core: &[Node], others: NonCoreFault) {
         if self.cluster.config.follows_membership || core != self.cluster.config.plan.heal.core {
             let heal = FaultIdentity::new("healed", FaultNumber::NONE, core.iter().copied());
-            let detail = format_args!("healed phase, whose core is {},", format_nodes(core));
+            let core = format_nodes(core);
+            let detail = format_args!("healed phase, whose core is {core},");
             self.cluster
                 .ctx
                 .emit_fault(FaultStage::Begins, &heal, detail);
