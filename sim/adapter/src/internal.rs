@@ -3,6 +3,7 @@
 pub mod feed;
 mod observation;
 mod platform;
+mod random_stream;
 mod runner;
 
 use std::net::TcpStream;
@@ -13,6 +14,7 @@ pub use synod_port::memory::MemoryOp;
 
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
 pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
+pub use self::random_stream::RandomStream;
 pub use self::runner::{
     Runner, allow_step_reuse, default_platform, default_runner, may_reuse_steps,
 };

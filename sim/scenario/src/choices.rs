@@ -20,10 +20,9 @@ pub mod unsynced;
 
 use std::collections::BTreeMap;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
 use synod_adapter::ids::FaultNumber;
+use synod_adapter::internal::RandomStream;
 use synod_adapter::time::Span;
 
 /// The kind of a random decision.
@@ -400,9 +399,9 @@ fn minus_log2_q20(word: u64) -> u64 {
 pub struct SeededSource {
     key: [u8; 32],
     /// The streams of the frequent topics, indexed by topic, `a` and `b`. Created on first use.
-    streams: Vec<Vec<Vec<Option<Box<ChaCha8Rng>>>>>,
+    streams: Vec<Vec<Vec<Option<RandomStream>>>>,
     /// The streams of the rare topics.
-    rare: BTreeMap<StreamKey, Box<ChaCha8Rng>>,
+    rare: BTreeMap<StreamKey, RandomStream>,
 }
 
 impl SeededSource {
@@ -455,14 +454,14 @@ impl SeededSource {
             .and_then(|by_a| by_a.get_mut(a))
             .and_then(|by_b| by_b.get_mut(b));
         match existing {
-            Some(Some(stream)) => stream.next_u64(),
-            _ => self.create_stream(label).next_u64(),
+            Some(Some(stream)) => stream.next_word(),
+            _ => self.create_stream(label).next_word(),
         }
     }
 
     #[cold]
     #[inline]
-    fn create_stream(&mut self, label: StreamKey) -> &mut ChaCha8Rng {
+    fn create_stream(&mut self, label: StreamKey) -> &mut RandomStream {
         let stream = new_stream(self.key, label);
         let by_a = get_or_grow(&mut self.streams, label.topic as usize);
         let by_b = get_or_grow(by_a, usize::from(label.a));
@@ -474,15 +473,14 @@ impl SeededSource {
         self.rare
             .entry(label)
             .or_insert_with(|| new_stream(self.key, label))
-            .next_u64()
+            .next_word()
     }
 }
 
 #[inline]
-fn new_stream(key: [u8; 32], label: StreamKey) -> Box<ChaCha8Rng> {
-    let mut stream = ChaCha8Rng::from_seed(key);
-    stream.set_stream((label.topic as u64) << 32 | u64::from(label.a) << 16 | u64::from(label.b));
-    Box::new(stream)
+fn new_stream(key: [u8; 32], label: StreamKey) -> RandomStream {
+    let number = (label.topic as u64) << 32 | u64::from(label.a) << 16 | u64::from(label.b);
+    RandomStream::new(key, number)
 }
 
 #[inline]
