@@ -574,6 +574,8 @@ mod tests {
             expected_packages.remove("mlua-sys");
             // A harness keeps Cargo's debug assertions, which are on for the user's engine crates.
             expected.remove("debug-assertions");
+            // A user edits the engine often, so a harness keeps incremental compilation.
+            expected.remove("incremental");
             // LTO would add minutes to each edit of the user's engine.
             expected.remove("lto");
             expected_packages.retain(|_, it| table(it).keys().any(|key| key != "debug-assertions"));
