@@ -8,6 +8,12 @@ use serde_json::Value;
 
 use crate::process;
 
+/// The arguments that build the programs from the same crates as `cargo test --workspace`.
+///
+/// The features of a dependency vary with the selected packages, and with whether dev-dependencies
+/// are in use. `--examples` is the cheapest way to put them in use.
+pub(crate) const DEV_BUILD: [&str; 4] = ["build", "--workspace", "--bins", "--examples"];
+
 /// Returns a command for the cargo that started this program, or else the one on `PATH`.
 pub fn command() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
@@ -40,9 +46,7 @@ pub(crate) struct DevBuild {
 impl DevBuild {
     /// Builds the programs, sharing every crate with `cargo test --workspace`.
     pub fn new() -> Result<Self> {
-        // The features of a dependency vary with the selected packages, and with whether
-        // dev-dependencies are in use. `--examples` is the cheapest way to put them in use.
-        let programs = build(command().args(["build", "--workspace", "--bins", "--examples"]))?;
+        let programs = build(command().args(DEV_BUILD))?;
         Ok(Self {
             synod: find_program(&programs, "synod")?,
             xtask: find_program(&programs, "xtask")?,

@@ -15,6 +15,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::cargo::{self, DevBuild};
+use crate::cross_toolchain::CrossToolchain;
 use crate::subjects;
 use crate::workspace::{files_below, path_context};
 
@@ -116,10 +117,12 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.full {
         concurrent.extend(full_steps(&build));
     }
-    // These steps have wall-clock timeouts, so they get the machine to themselves.
+    concurrent.splice(..0, platforms_step(&build, arguments.full));
+    // The first step may replace `synod`, and the others have wall-clock timeouts.
     let mut exclusive = vec![
+        xtask_step(&build, "check-shared-build"),
         Step::new("tests", cargo::command(), "test --workspace"),
-        Step::new("browser", Command::new(&build.xtask), "browser"),
+        xtask_step(&build, "browser"),
     ];
     if arguments.full {
         let names = long_tests::names(root)?.join(" ");
@@ -183,7 +186,7 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
     let hunt = format!("hunt --no-progress --until-found --runs 2000 {HUNTED_BUGS}");
     Ok(vec![
         rustfmt_step(root)?,
-        Step::new("tidy", Command::new(&build.xtask), "tidy"),
+        xtask_step(build, "tidy"),
         Step::new(
             "clippy",
             cargo::command(),
@@ -206,7 +209,7 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
 }
 
 fn full_steps(build: &DevBuild) -> Vec<Step> {
-    let xtask = |name| Step::new(name, Command::new(&build.xtask), name);
+    let xtask = |name| xtask_step(build, name);
     // Costs are compared only between sweeps of the same seeds.
     let costs = format!("sweep --seeds 300000..301000 --verify-determinism 5% --track {COSTS}");
     let mut rustdoc = cargo::command();
@@ -235,6 +238,26 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
         ),
         Step::new("rustdoc", rustdoc, "doc --quiet --workspace --no-deps"),
     ]
+}
+
+/// Returns the step that compiles for other platforms, or none if this machine cannot run it.
+fn platforms_step(build: &DevBuild, is_full: bool) -> Option<Step> {
+    if !CrossToolchain::is_available() {
+        println!("== platforms: skipped, because it needs Linux on x86-64");
+        return None;
+    }
+    // These tasks install the same toolchain, so they must not run at once.
+    let mut step = Step::new("platforms", Command::new(&build.xtask), "check-platforms");
+    if is_full {
+        step.commands
+            .extend(xtask_step(build, "compare-arm").commands);
+    }
+    Some(step)
+}
+
+/// Returns a step that runs the task `name` of `xtask`.
+fn xtask_step(build: &DevBuild, name: &str) -> Step {
+    Step::new(name, Command::new(&build.xtask), name)
 }
 
 /// Returns a step that runs `synod` with an output folder of its own.

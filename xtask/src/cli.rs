@@ -7,9 +7,9 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    archive, bench_server, browser, check_api, check_install, ci, compare_profiles, conformance,
-    coverage, harness_template, instructions, pgo, real_bugs, run_in_workspace, subjects,
-    textbook_bugs, tidy,
+    archive, bench_server, browser, check_api, check_install, check_platforms, check_shared_build,
+    ci, compare_arm, compare_profiles, conformance, coverage, harness_template, instructions, pgo,
+    real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -35,6 +35,12 @@ enum Task {
     HarnessTemplate(harness_template::Arguments),
     /// Verify that debug and release builds give the same digests
     CompareProfiles,
+    /// Verify that ARM and x86-64 give the same digests, under qemu-user
+    CompareArm,
+    /// Type-check the code for macOS, ARM Linux and Windows, with the oldest supported Rust
+    CheckPlatforms,
+    /// Verify that `cargo test --workspace` reuses every crate of `cargo run`
+    CheckSharedBuild,
     /// Verify that the libraries keep the public API of the latest release
     CheckApi(check_api::Arguments),
     /// Install `synod` from a git URL, from `cargo package` output and from an archive, and run a sweep with each
@@ -83,6 +89,9 @@ pub fn main() -> ExitCode {
         Task::Browser(arguments) => browser::run(&arguments),
         Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
         Task::CompareProfiles => compare_profiles::run(),
+        Task::CompareArm => compare_arm::run(root),
+        Task::CheckPlatforms => check_platforms::run(root),
+        Task::CheckSharedBuild => check_shared_build::run(),
         Task::CheckApi(arguments) => check_api::run(root, &arguments),
         Task::CheckInstall => check_install::run(root),
         Task::Conformance(arguments) => conformance::run(root, &arguments),
