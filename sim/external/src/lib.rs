@@ -29,6 +29,7 @@ mod child;
 #[cfg(not(unix))]
 #[path = "no_child.rs"]
 mod child;
+#[cfg_attr(not(unix), expect(dead_code, reason = "no child ever runs"))]
 mod child_error;
 #[doc(hidden)]
 pub mod client_lines;

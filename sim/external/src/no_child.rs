@@ -1,12 +1,14 @@
 //! The child process on systems other than Unix, where it cannot be started.
 
+use std::convert::Infallible;
 use std::io::ErrorKind;
 use std::time::Duration;
 
 use crate::child_error::ChildError;
 use crate::protocol::LineHandler;
 
-pub(crate) enum Child {}
+/// No value exists. The private field hides that, so that the callers compile without warnings.
+pub(crate) struct Child(Infallible);
 
 impl Child {
     pub fn spawn(_command: &str) -> Result<Self, ChildError> {
@@ -14,7 +16,7 @@ impl Child {
     }
 
     pub fn id(&self) -> u32 {
-        match *self {}
+        match self.0 {}
     }
 
     pub fn exchange(
@@ -23,6 +25,6 @@ impl Child {
         _timeout: Duration,
         _on_line: &mut LineHandler<'_>,
     ) -> Result<(), ChildError> {
-        match *self {}
+        match self.0 {}
     }
 }

@@ -73,20 +73,6 @@ fn assert_contains(now: &Value, released: &Value, path: &str) {
     }
 }
 
-/// Merges the folder `results` in `parent`, which has failing runs, and asserts that its totals stay the same.
-fn assert_merged_alike(parent: &Path) {
-    let temp = folder();
-    let merged = temp.path().join("merged");
-    let command = ["merge", "results", "--out", merged.to_str().expect("UTF-8")];
-    output(run_with(parent, &command, &[]), 1);
-    let now = json(&read(merged.join("summary.json")));
-    let released = json(&read(parent.join("results/summary.json")));
-    for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
-        assert!(!released[key].is_null(), "the fixture lacks {key}");
-        assert_contains(&now[key], &released[key], key);
-    }
-}
-
 /// Together the scenarios use every key of the released schema.
 #[test]
 fn released_scenarios_load() {

@@ -80,10 +80,11 @@ impl Workload for RedisCommands {
     }
 
     fn next_write(&self, source: &mut OperationSource<'_>) -> Vec<u8> {
-        let mut operation = source.pick(&[
+        let constructors = [
             synod_kv::Operation::transaction,
             synod_kv::Operation::pipeline,
-        ])();
+        ];
+        let mut operation = source.pick(&constructors)();
         for _ in 0..source.range(1..5) {
             operation.push(&next_command(source));
         }

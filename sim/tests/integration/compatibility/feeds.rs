@@ -11,7 +11,8 @@
 
 use std::path::PathBuf;
 
-use super::{assert_merged_alike, fixtures_of, json, output};
+use super::servers::assert_merged_alike;
+use super::{fixtures_of, json, output};
 use crate::run_binary::{folder, run};
 
 /// The fingerprint that the release gave to the runs which have the line of `known.toml`.

@@ -12,11 +12,25 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use super::{assert_merged_alike, fixtures_of, json, output, read};
+use super::{assert_contains, fixtures_of, json, output, read};
 use crate::run_binary::{assert_rejected, folder, run, run_with};
 
 const PROGRAMS: &str = "consul epmd erl etcd etcdctl initdb java mongod my-server nats-server postgres python3 \
      rabbitmq-server synod-kv synod-kv-released valkey-server vault";
+
+/// Merges the folder `results` in `parent`, which has failing runs, and asserts that its totals stay the same.
+pub fn assert_merged_alike(parent: &Path) {
+    let temp = folder();
+    let merged = temp.path().join("merged");
+    let command = ["merge", "results", "--out", merged.to_str().expect("UTF-8")];
+    output(run_with(parent, &command, &[]), 1);
+    let now = json(&read(merged.join("summary.json")));
+    let released = json(&read(parent.join("results/summary.json")));
+    for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
+        assert!(!released[key].is_null(), "the fixture lacks {key}");
+        assert_contains(&now[key], &released[key], key);
+    }
+}
 
 #[test]
 fn server_files_start_their_programs_as_the_release_did() {
