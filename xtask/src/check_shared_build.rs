@@ -13,7 +13,7 @@ use crate::{cargo, process};
 /// Builds both selections, and returns an error that names the crates which only `cargo run` uses.
 pub fn run() -> Result<()> {
     let tested = artifacts(cargo::command().args(cargo::DEV_BUILD))?;
-    let mut unshared = artifacts(cargo::command().arg("build"))?;
+    let mut unshared = artifacts(cargo::command().args(["build", "--bin", "synod"]))?;
     unshared.retain(|artifact| !tested.iter().any(|other| other.files == artifact.files));
     let names = Vec::from_iter(unshared.iter().map(Artifact::description));
     ensure!(
