@@ -8,6 +8,8 @@ use synod_cli::Cli;
 use synod_reports::aliases::{CHECKS, COUNTERS};
 use synod_reports::record::Verdict;
 
+mod walkthroughs;
+
 const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
 const MEMBERSHIP_GUIDE: &str = "sim/docs/guides/membership-and-upgrades.md";
 const FAILURE_GUIDE: &str = "sim/docs/guides/reading-a-failure.md";
@@ -86,6 +88,7 @@ fn commands(page: &str) -> Vec<Vec<String>> {
         .filter_map(|line| {
             let after_cargo = line
                 .split_once("cargo run --release -- ")
+                .or(line.split_once("cargo run -- "))
                 .or(line.split_once("bin/synod "));
             line.strip_prefix("synod ")
                 .or(after_cargo.map(|(_, arguments)| arguments))
@@ -159,7 +162,8 @@ fn every_relative_link_and_anchor_resolves() {
     for path in pages() {
         for link in read(&path).split("](").skip(1) {
             let link = link.split(')').next().unwrap_or_default();
-            if link.contains("://") {
+            // From the README, a code host resolves the last one to a page of its own.
+            if link.contains("://") || link == "../../releases" {
                 continue;
             }
             let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
@@ -254,59 +258,6 @@ fn history_example_is_not_linearizable() {
     std::fs::write(folder.path().join("history.jsonl"), history).expect("the folder is writable");
     let output = synod(folder.path(), &commands(&guide)[0]);
     assert_eq!(output.status.code(), Some(1), "{}", printed(&output));
-}
-
-/// Runs the commands that follow one injected bug, in the README and in the guide.
-#[test]
-fn failure_walkthroughs_run_as_written() {
-    const OUT: &str = "/tmp/red";
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let out = folder.path().display().to_string();
-    // Expands the README's shell glob. The last assertion confirms that it has only this match.
-    let readme = read("README.md").replace("/failures/*/", "/failures/ghost-ac9bf19c/");
-    let mut walkthrough = commands(&readme);
-    for command in commands(&read(FAILURE_GUIDE)) {
-        // The sweep already shrinks, and a second search would be slow.
-        if !walkthrough.contains(&command) && command[0] != "shrink" {
-            walkthrough.push(command);
-        }
-    }
-    walkthrough.retain(|command| command.iter().any(|word| word.contains(OUT)));
-    assert!(walkthrough.len() > 5, "{walkthrough:?}");
-    for command in walkthrough {
-        let arguments: Vec<_> = command.iter().map(|word| word.replace(OUT, &out)).collect();
-        let output = synod(&root(), &arguments);
-        let expected = match command[0].as_str() {
-            "sweep" | "replay" | "trace" => 1,
-            _ => 0,
-        };
-        let text = printed(&output);
-        assert_eq!(output.status.code(), Some(expected), "{command:?}\n{text}");
-    }
-    assert!(read(folder.path().join("report.html")).contains("reference-model"));
-    let failures = std::fs::read_dir(folder.path().join("failures")).expect("the folder exists");
-    assert_eq!(failures.count(), 1);
-
-    let (guide, shrunk) = (
-        read(FAILURE_GUIDE),
-        format!("{out}/failures/ghost-ac9bf19c/shrunk.toml"),
-    );
-    let summary = printed(&synod(&root(), &["replay", &shrunk]));
-    for (start, actual) in [
-        ("safety/mixed-faults-3", summary),
-        ("[workload]", read(&shrunk)),
-    ] {
-        let shown = code_blocks(&guide, "text")
-            .into_iter()
-            .find(|it| it.starts_with(start))
-            .unwrap();
-        // The suggested commands have this test's paths.
-        let shown = shown.split("Next:").next().unwrap();
-        assert!(
-            actual.contains(shown),
-            "{FAILURE_GUIDE} must show:\n{actual}"
-        );
-    }
 }
 
 #[test]
