@@ -34,33 +34,24 @@ pub fn assert_merged_alike(parent: &Path) {
 
 #[test]
 fn server_files_start_their_programs_as_the_release_did() {
-    for release in ["0.1.3", "0.1.4"] {
-        assert_started_alike(&fixtures_of(release, "server-files"));
-    }
-}
-
-fn assert_started_alike(files: &Path) {
     let stubs = folder();
     for program in PROGRAMS.split(' ').map(|it| stubs.path().join(it)) {
         fs::write(&program, "#!/bin/sh\necho \"started with $*\" >&2; exit 3").unwrap();
         fs::set_permissions(program, fs::Permissions::from_mode(0o755)).unwrap();
     }
     let path = format!("{}:/usr/bin:/bin", stubs.path().display());
-    let expected = read(files.with_extension("txt"));
-    let paths = fs::read_dir(files)
-        .unwrap()
-        .map(|entry| entry.unwrap().path());
-    let server_files = paths.filter(|path| path.extension() == Some("toml".as_ref()));
-    assert_eq!(expected.lines().count(), server_files.count());
-    for (file, started) in expected.lines().map(|it| it.split_once(": ").unwrap()) {
-        let result = run_with(files, &["--server", file, "sweep"], &[("PATH", &path)]);
-        let folder = files.canonicalize().unwrap().display().to_string();
-        assert_rejected(
-            &result,
-            2,
-            &[&(started.replace("{folder}", &folder) + "\n")],
-        );
-        assert!(!result.stderr.contains("warning"), "{}", result.stderr);
+    for files in ["0.1.3", "0.1.4"].map(|release| fixtures_of(release, "server-files")) {
+        let expected = read(files.with_extension("txt"));
+        let paths = fs::read_dir(&files).unwrap().map(|it| it.unwrap().path());
+        let server_files = paths.filter(|path| path.extension() == Some("toml".as_ref()));
+        assert_eq!(expected.lines().count(), server_files.count());
+        for (file, started) in expected.lines().map(|it| it.split_once(": ").unwrap()) {
+            let result = run_with(&files, &["--server", file, "sweep"], &[("PATH", &path)]);
+            let folder = files.canonicalize().unwrap().display().to_string();
+            let started = started.replace("{folder}", &folder) + "\n";
+            assert_rejected(&result, 2, &[&started]);
+            assert!(!result.stderr.contains("warning"), "{}", result.stderr);
+        }
     }
 }
 
