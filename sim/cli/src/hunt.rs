@@ -180,11 +180,6 @@ fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
     };
     let known = arguments.known.as_deref().map(known_failures::read);
     let (known, expired) = known.transpose()?.unwrap_or_default();
-    synod_sweep::internal::JobContext {
-        known: known.clone(),
-        folder: None,
-    }
-    .install();
     for warning in expired {
         warn(&warning);
     }

@@ -24,7 +24,6 @@ use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
-use synod_sweep::internal::JobContext;
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -421,11 +420,6 @@ fn sweep(
             tracing::info!(target: LOG_TARGET, "removed {removed}, the results of an old sweep");
         }
     }
-    JobContext {
-        known: info.known.clone(),
-        folder: Some(path.clone()),
-    }
-    .install();
     let again = replay_commands(&info, &path);
     let interrupted = terminal::interrupt_flag();
     // Workers can be killed, and then the reports are worth waiting for.

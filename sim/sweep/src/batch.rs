@@ -9,6 +9,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
 
+use crate::job_context::JobContext;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
 use crate::settings::{Artifacts, Job, Settings, Target};
@@ -54,22 +55,29 @@ impl BatchRunner<'_, '_> {
             until: None,
             halt: self.halt,
         };
-        pool.work(&mut place, &mut || items.next(), &mut |report| {
-            order.push(report.number, (report.line, report.cpu_ns));
-            while let Some((mut line, cpu_ns)) = order.pop() {
-                let record = &mut line.record;
-                if record.verdict.is_failure()
-                    && failure_of(record).is_known(self.known, &record.scenario)
-                {
-                    record.verdict = Verdict::Excused;
+        let context = JobContext::new(self.known);
+        pool.work_in_context(
+            &context,
+            &mut place,
+            &mut || items.next(),
+            &mut |detailed| {
+                let report = detailed.report;
+                order.push(report.number, (report.line, report.cpu_ns));
+                while let Some((mut line, cpu_ns)) = order.pop() {
+                    let record = &mut line.record;
+                    if record.verdict.is_failure()
+                        && failure_of(record).is_known(self.known, &record.scenario)
+                    {
+                        record.verdict = Verdict::Excused;
+                    }
+                    let target = done.next().expect("every result has a target");
+                    if sink(target, line, cpu_ns).is_break() {
+                        return ControlFlow::Break(());
+                    }
                 }
-                let target = done.next().expect("every result has a target");
-                if sink(target, line, cpu_ns).is_break() {
-                    return ControlFlow::Break(());
-                }
-            }
-            ControlFlow::Continue(())
-        })
+                ControlFlow::Continue(())
+            },
+        )
     }
 
     /// Runs `targets` and returns their results in order. The list is shorter after a halt.

@@ -17,6 +17,7 @@ use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 
 use crate::job::JobReport;
+use crate::job_context::JobContext;
 use crate::measured_cost::{MeasuredCost, SAVE_INTERVAL};
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
@@ -120,8 +121,10 @@ pub fn sweep(
         until: conduct.time.and_then(|time| began.checked_add(time)),
         halt: conduct.interrupted,
     };
+    let context = JobContext::new(&info.known);
     if !reached_max_fail {
-        let worked = pool.work(place_of_work, &mut next, &mut |report| {
+        let worked = pool.work_in_context(&context, place_of_work, &mut next, &mut |done| {
+            let report = done.report;
             let cost = &mut spent.cost;
             let cpu = Duration::from_nanos(report.cpu_ns).as_secs_f64();
             cost.peak_rss_bytes = cost.peak_rss_bytes.max(report.rss);
@@ -168,11 +171,13 @@ pub fn sweep(
         with_delayed_halt(conduct.interrupted, &halt, || {
             while !halt.load(Ordering::Relaxed) && repeats.request_unfinished(&recorder.tally) {
                 let mut next = || reruns::next(&waiting);
-                let worked = again.work(place_of_work, &mut next, &mut |report| {
-                    spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
-                    recorder.save_rerun(&mut repeats, &report);
-                    ControlFlow::Continue(())
-                });
+                let worked =
+                    again.work_in_context(&context, place_of_work, &mut next, &mut |done| {
+                        let report = done.report;
+                        spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
+                        recorder.save_rerun(&mut repeats, &report);
+                        ControlFlow::Continue(())
+                    });
                 if let Err(HarnessError(reason)) = worked {
                     broken.push(reason);
                     break;

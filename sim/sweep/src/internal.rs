@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-pub use crate::job_context::JobContext;
 pub use crate::page::witnesses::witnesses;
 use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
 pub use crate::shrink::search_threads::SearchThreads;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::internal::{Runner, default_runner};
+use synod_adapter::internal::Runner;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::{self, Cause, Rerun};
@@ -131,6 +131,17 @@ pub fn execute_in_detail(
     item: &Job,
     announce: &mut dyn FnMut(&str),
 ) -> Result<DetailedReport, String> {
+    execute_in_context(source, settings, &JobContext::default(), item, announce)
+}
+
+/// As [`execute_in_detail`], for a job of a sweep or a hunt.
+pub(crate) fn execute_in_context(
+    source: &mut dyn PlanSource,
+    settings: &Settings,
+    context: &JobContext,
+    item: &Job,
+    announce: &mut dyn FnMut(&str),
+) -> Result<DetailedReport, String> {
     let started = cpu_time_of_runs();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
@@ -144,6 +155,8 @@ pub fn execute_in_detail(
     };
     let (mut spec, judges) = run_spec(settings, drawn);
     spec.record = record;
+    let engine = catalog::find(&spec.subject);
+    let runner = engine.and_then(|engine| engine.runner());
     for kind in &settings.without {
         remove_fault_kind(&mut spec.plan, kind);
     }
@@ -173,10 +186,8 @@ pub fn execute_in_detail(
             // The final verdict has replaced the run's own failure.
             details.trace.failure = None;
         }
-        if let Some(runner) = default_runner() {
-            review_run(&*runner, &mut outcome.record, &mut || {
-                drop(source.run(&spec))
-            })?;
+        if let Some(runner) = runner.as_deref() {
+            review_run(runner, &mut outcome.record, &mut || drop(source.run(&spec)))?;
         }
         spec.plan.branches.extend_from_slice(&outcome.branches);
         if outcome.record.verdict.is_failure() {
@@ -184,22 +195,19 @@ pub fn execute_in_detail(
                 record: Recording::Story,
                 ..spec.clone()
             };
-            known_logs::refine(
-                &mut outcome.record,
-                &JobContext::current().known,
-                || match outcome.tale[..] {
+            known_logs::refine(&mut outcome.record, &context.known, || {
+                match outcome.tale[..] {
                     [] => source.run(&logged).tale,
                     _ => outcome.tale.clone(),
-                },
-            );
+                }
+            });
         }
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
-        line.planned =
-            planned_fault_kinds(&spec.plan, catalog::find(&spec.subject), outcome.in_weather);
+        line.planned = planned_fault_kinds(&spec.plan, engine, outcome.in_weather);
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
-        if let Some(subject) = catalog::find(&spec.subject) {
+        if let Some(subject) = engine {
             crate::markers::add_unreached_assertions(&mut line.record, subject);
             if source.is_adaptive(&item.target) {
                 crate::markers::add_settings(&mut line.record, &spec.plan, subject);
@@ -232,9 +240,9 @@ pub fn execute_in_detail(
         }
         Artifacts::Shrunk(budget) => {
             let fingerprint = fingerprint_of_run(&report.line.record);
-            let progress = JobContext::current()
-                .folder
-                .map(|folder| failure_folder(&folder, &fingerprint).join(PARTLY_SHRUNK_FILE));
+            let progress = context
+                .folder()
+                .map(|folder| failure_folder(folder, &fingerprint).join(PARTLY_SHRUNK_FILE));
             let shrunk = TargetFailure::of(&report.line.record)
                 .ok_or_else(|| "the failure did not recur".to_owned())
                 .and_then(|goal| {
@@ -246,7 +254,7 @@ pub fn execute_in_detail(
             report.shrunk = Some(shrunk);
         }
     }
-    if let Some(runner) = default_runner() {
+    if let Some(runner) = runner {
         // The trials of shrinking must not count for the next job.
         runner.take_error();
     }

@@ -1,40 +1,40 @@
-//! What the jobs of a command need beyond their [`Settings`], which cannot gain a field.
+//! What the jobs of a sweep or a hunt need beyond their [`Settings`], which cannot gain a field.
 
-use std::path::PathBuf;
-use std::sync::{PoisonError, RwLock};
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use synod_reports::known::KnownFailure;
 
 use crate::settings::Settings;
 
-static CURRENT: RwLock<JobContext> = RwLock::new(JobContext {
-    known: Vec::new(),
-    folder: None,
-});
-
-/// The context of the jobs of this process and of its workers.
+/// The context of a group of jobs. The default has no known failures, and saves nothing.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub struct JobContext {
+pub(crate) struct JobContext {
     /// The entries of `--known`.
     pub known: Vec<KnownFailure>,
-    /// The result folder, in which shrinking saves its progress.
-    pub folder: Option<PathBuf>,
+    /// The result folder, in which shrinking saves its progress. It is valid UTF-8, because a worker
+    /// gets it as JSON.
+    folder: Option<PathBuf>,
 }
 
 impl JobContext {
-    /// Applies the context to all later jobs and workers.
-    pub fn install(mut self) {
-        // JSON cannot carry other paths.
-        self.folder.take_if(|path| path.to_str().is_none());
-        *CURRENT.write().unwrap_or_else(PoisonError::into_inner) = self;
+    /// Returns the context of jobs that save nothing.
+    pub fn new(known: &[KnownFailure]) -> Self {
+        Self {
+            known: known.to_vec(),
+            folder: None,
+        }
     }
 
-    pub(crate) fn current() -> Self {
-        CURRENT
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+    /// Lets shrinking save its progress in `folder`. With a path that is not UTF-8, only the final
+    /// result is saved.
+    pub fn saving_in(self, folder: &Path) -> Self {
+        let folder = folder.to_str().map(PathBuf::from);
+        Self { folder, ..self }
+    }
+
+    pub fn folder(&self) -> Option<&Path> {
+        self.folder.as_deref()
     }
 }
 

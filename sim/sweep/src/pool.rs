@@ -18,7 +18,8 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::run_length;
 
-use crate::job::{DetailedReport, JobReport, execute_in_detail};
+use crate::job::{DetailedReport, JobReport, execute_in_context};
+use crate::job_context::JobContext;
 use crate::lost_run;
 use crate::settings::{Job, Settings, Target};
 use crate::source::PlanSource;
@@ -86,10 +87,21 @@ impl WorkerPool<'_> {
         next: &mut (dyn FnMut() -> Option<Job> + Send),
         sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
+        self.work_in_context(&JobContext::default(), place, next, sink)
+    }
+
+    /// As [`Self::work_in_detail`], for the jobs of a sweep or a hunt.
+    pub(crate) fn work_in_context(
+        &self,
+        context: &JobContext,
+        place: &mut Executor<'_>,
+        next: &mut (dyn FnMut() -> Option<Job> + Send),
+        sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
+    ) -> Result<(), HarnessError> {
         match place {
-            Executor::Here(source) => self.work_in_process(*source, next, sink),
+            Executor::Here(source) => self.work_in_process(context, *source, next, sink),
             Executor::Children(program, arguments) => {
-                self.work_in_children(program, arguments, next, sink)
+                self.work_in_children(context, program, arguments, next, sink)
             }
         }
     }
@@ -104,13 +116,14 @@ impl WorkerPool<'_> {
 
     fn work_in_process(
         &self,
+        context: &JobContext,
         source: &mut dyn PlanSource,
         next: &mut dyn FnMut() -> Option<Job>,
         sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         while !self.is_draining() {
             let Some(item) = next() else { break };
-            let report = execute_in_detail(source, self.settings, &item, &mut |_| ())
+            let report = execute_in_context(source, self.settings, context, &item, &mut |_| ())
                 .map_err(HarnessError)?;
             if sink(report).is_break() {
                 break;
@@ -121,6 +134,7 @@ impl WorkerPool<'_> {
 
     fn work_in_children(
         &self,
+        context: &JobContext,
         program: &PathBuf,
         arguments: &[String],
         next: &mut (dyn FnMut() -> Option<Job> + Send),
@@ -135,6 +149,7 @@ impl WorkerPool<'_> {
             for _ in 0..self.jobs.max(1) {
                 let supervisor = Supervisor {
                     pool: self,
+                    context,
                     program,
                     arguments,
                     next: &next,
@@ -167,6 +182,7 @@ impl WorkerPool<'_> {
 /// Runs one worker process at a time, and restarts it when it dies.
 struct Supervisor<'a> {
     pool: &'a WorkerPool<'a>,
+    context: &'a JobContext,
     program: &'a PathBuf,
     arguments: &'a [String],
     next: &'a (dyn Fn() -> Option<Job> + Sync),
@@ -195,16 +211,21 @@ impl Supervisor<'_> {
             let next = pending.front().map(|item| item.number);
             let settings = self.pool.settings;
             let after_death = suspect.is_some() && suspect == next;
-            let child =
-                match WorkerProcess::start(self.program, self.arguments, settings, after_death) {
-                    Ok(child) => child,
-                    Err(error) => {
-                        return self.send(Err(HarnessError(format!(
-                            "cannot start a worker ({}): {error}",
-                            self.program.display()
-                        ))));
-                    }
-                };
+            let child = match WorkerProcess::start_in_context(
+                self.program,
+                self.arguments,
+                settings,
+                self.context,
+                after_death,
+            ) {
+                Ok(child) => child,
+                Err(error) => {
+                    return self.send(Err(HarnessError(format!(
+                        "cannot start a worker ({}): {error}",
+                        self.program.display()
+                    ))));
+                }
+            };
             match self.serve(child, &mut pending, &mut suspect) {
                 Ok(WorkerExit::Finished) => return,
                 Ok(WorkerExit::Died { began: true }) => failed_starts = 0,

@@ -15,6 +15,7 @@ use synod_reports::tally::failure_of;
 use crate::atomic_file::write_atomically;
 use crate::internal::PARTLY_SHRUNK_FILE;
 use crate::job::JobReport;
+use crate::job_context::JobContext;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
     ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found,
@@ -132,7 +133,9 @@ pub fn shrink_failures_with_progress(
     }
     let mut outcomes: Vec<Option<ShrinkOutcome>> = failures.iter().map(|_| None).collect();
     let mut unwritten = None;
-    let worked = pool.work(place, &mut || items.next(), &mut |report| {
+    let context = JobContext::new(&info.known).saving_in(folder.path());
+    let worked = pool.work_in_context(&context, place, &mut || items.next(), &mut |done| {
+        let report = done.report;
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");
         let page = report.html(&replay_beside_report(SHRUNK_FILE));

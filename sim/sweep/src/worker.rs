@@ -21,7 +21,7 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::watchdog;
 use synod_scenario::plan::run_length;
 
-use crate::job::{DetailedReport, execute_in_detail};
+use crate::job::{DetailedReport, execute_in_context};
 use crate::job_context::WorkerSetup;
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
@@ -132,11 +132,10 @@ pub fn work_from(
     let opened = serde_json::from_str::<WorkerSetup>(&first)
         .map_err(|error| error.to_string())
         .and_then(|WorkerSetup { settings, context }| {
-            context.install();
             memory_limit::limit(run_length::memory_limit(address_space, settings.length));
-            Ok((open(&settings)?, settings))
+            Ok((open(&settings)?, settings, context))
         });
-    let (mut source, settings) = match opened {
+    let (mut source, settings, context) = match opened {
         Ok(opened) => opened,
         Err(reason) => {
             send("fail", &json(&reason));
@@ -162,9 +161,13 @@ pub fn work_from(
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => 0,
         };
-        let done = execute_in_detail(source.as_mut(), &settings, &item, &mut |scenario| {
-            send("start", &format!("{} {seed} {scenario}", item.number))
-        });
+        let done = execute_in_context(
+            source.as_mut(),
+            &settings,
+            &context,
+            &item,
+            &mut |scenario| send("start", &format!("{} {seed} {scenario}", item.number)),
+        );
         watchdog::set_step_logging(false);
         match done {
             Ok(DetailedReport { mut report, trace }) => {

@@ -90,6 +90,23 @@ impl WorkerProcess {
         settings: &Settings,
         after_death: bool,
     ) -> std::io::Result<Self> {
+        Self::start_in_context(
+            program,
+            arguments,
+            settings,
+            &JobContext::default(),
+            after_death,
+        )
+    }
+
+    /// As [`Self::start`], for the jobs of a sweep or a hunt.
+    pub(crate) fn start_in_context(
+        program: &PathBuf,
+        arguments: &[String],
+        settings: &Settings,
+        context: &JobContext,
+        after_death: bool,
+    ) -> std::io::Result<Self> {
         let mut command = Command::new(program);
         if after_death {
             command.env(LOG_STEPS_ENV, "1");
@@ -162,7 +179,7 @@ impl WorkerProcess {
         // If the worker is already dead, the first call of `receive` detects that.
         let _ = child.write(&WorkerSetup {
             settings: settings.clone(),
-            context: JobContext::current(),
+            context: context.clone(),
         });
         Ok(child)
     }
