@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::workspace::{files_below, read};
 
+mod default_engine;
 mod engine_kinds;
 mod files;
 mod fixed_limits;
@@ -26,6 +27,7 @@ pub fn run(root: &Path) -> Result<()> {
             Ok(source) => {
                 problems.extend(files::check_module_comment(&source));
                 problems.extend(files::check_includes(&source));
+                problems.extend(default_engine::check(&source));
                 problems.extend(engine_kinds::check(&source));
                 problems.extend(fixed_limits::check(&source));
                 problems.extend(imports::check(&source));

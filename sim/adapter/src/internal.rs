@@ -1,6 +1,7 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 pub mod feed;
+mod file_names;
 mod observation;
 mod platform;
 mod random_stream;
@@ -12,6 +13,7 @@ use std::ops::Range;
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
+pub use self::file_names::FileNames;
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
 pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
 pub use self::random_stream::RandomStream;

@@ -83,7 +83,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
         fit(&mut scenario, subject);
         let (spec, mut failure) = (
             RunSpec {
-                jury: checks(),
+                jury: checks(subject),
                 ..RunSpec::new(draw(&scenario, 0))
             },
             None,
@@ -126,12 +126,12 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let (finding, evidence, causes) = match verdict {
         (Verdict::Safety, false) => (
             "exits",
-            violation(&replay),
+            violation(subject, &replay),
             "Its command or its configuration is probably wrong, but the server may also have a bug.",
         ),
         (Verdict::Safety, true) => (
             "returns a wrong result",
-            violation(&replay),
+            violation(subject, &replay),
             "Either the server has a bug, or its server file is wrong: a read must be linearizable, \
              and the patterns must classify each reply correctly.",
         ),
@@ -151,9 +151,9 @@ pub(crate) fn check() -> Result<(), CommandError> {
     )))
 }
 
-fn checks() -> CheckFilter {
+fn checks(subject: &dyn Subject) -> CheckFilter {
     // Only the final drain shows that consumers get no events.
-    let drain = (!synod_adapter::internal::default_platform().feeds.is_empty())
+    let drain = (!subject.declared_platform().feeds.is_empty())
         .then_some(synod_check::checkers::filter::CLOSING_AUDIT);
     CheckFilter::only(
         [
@@ -171,10 +171,10 @@ fn checks() -> CheckFilter {
 }
 
 /// Returns the failure summary of the trial, unless another library replaces its scenario.
-fn violation(replay: &str) -> Option<String> {
+fn violation(subject: &dyn Subject, replay: &str) -> Option<String> {
     let settings = Settings {
         scenarios: vec![SERVER_TRIAL.to_owned()],
-        only: checks(),
+        only: checks(subject),
         ..Settings::default()
     };
     let job = Job {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::internal::default_runner;
+use synod_adapter::internal::FileNames;
 use synod_adapter::process::{FactLevel, Reader, Subject};
 use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
@@ -109,6 +109,7 @@ pub struct EventLogRecorder {
     /// The latest operation of each process, and its request.
     calls: BTreeMap<u32, (Call, (u64, u64))>,
     summaries: ReplicaSummaries,
+    file_names: FileNames,
     /// The last logged state of each replica.
     logged_states: BTreeMap<Node, ReplicaSummary>,
     /// The system under test, if it does not report campaigns and leadership. Both are then
@@ -117,13 +118,6 @@ pub struct EventLogRecorder {
     /// For each replica, the last ballots at which its messages showed it as candidate and as
     /// leader.
     roles: BTreeMap<Node, [Option<BallotPair>; 2]>,
-}
-
-/// Returns the engine's own name for `file`.
-fn shown_name(file: synod_adapter::FileName) -> String {
-    default_runner()
-        .and_then(|runner| runner.real_name(file))
-        .unwrap_or_else(|| file.to_string())
 }
 
 impl EventLogRecorder {
@@ -141,6 +135,7 @@ impl EventLogRecorder {
             next_sent: None,
             calls: BTreeMap::new(),
             summaries: subject.map(ReplicaSummaries::of).unwrap_or_default(),
+            file_names: subject.map(FileNames::of).unwrap_or_default(),
             logged_states: BTreeMap::new(),
             uninstrumented: subject.filter(|subject| subject.tells_facts() != FactLevel::All),
             roles: BTreeMap::new(),
@@ -378,12 +373,13 @@ impl EventLogRecorder {
                     0 => "only the length".to_owned(),
                     sectors => count(sectors as u64, "sector"),
                 };
-                let file = shown_name(file);
+                let file = self.file_names.shown(file);
                 (Wire, format!("{node} persists {sectors} of {file}"))
             }
             Event::NamesSynced { node, names } => {
                 record.files = names.iter().map(ToString::to_string).collect();
-                let names = Vec::from_iter(names.iter().copied().map(shown_name)).join(" ");
+                let shown = names.iter().map(|name| self.file_names.shown(*name));
+                let names = Vec::from_iter(shown).join(" ");
                 (Wire, format!("{node} persists its directory: {names}"))
             }
         }

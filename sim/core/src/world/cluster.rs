@@ -238,7 +238,7 @@ impl<'o> DynCluster<'o> {
             self.ctx.emit(&Event::PowerLost(node));
         }
         for (node, report) in losses {
-            count_lost_data(&mut self.ctx, *node, report);
+            count_lost_data(&mut self.ctx, self.config.file_names, *node, report);
         }
         for node in survivors.iter().copied() {
             let fault = FaultNumber::NONE;

@@ -7,6 +7,7 @@ use regex_lite::Regex;
 use synod_adapter::assert::internal::KnobValues;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::FileNames;
 use synod_adapter::internal::Platform;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
@@ -35,6 +36,7 @@ pub(super) struct RunConfig {
     pub payloads: Option<Payloads>,
     newest_version: u32,
     pub platform: Platform,
+    pub file_names: FileNames,
     /// The compiled pattern of each `when.logs` of the plan.
     pub log_patterns: Arc<BTreeMap<String, Regex>>,
     pub setup: Arc<Setup>,
@@ -76,6 +78,7 @@ impl RunConfig {
                 .then(Payloads::default),
             newest_version: *subject.versions().end(),
             platform: subject.declared_platform(),
+            file_names: FileNames::of(subject),
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }
@@ -102,6 +105,7 @@ impl RunConfig {
             payloads: self.payloads.clone(),
             newest_version: self.newest_version,
             platform: self.platform,
+            file_names: self.file_names,
             log_patterns: self.log_patterns.clone(),
             knobs: self.knobs.clone(),
             follows_membership: self.follows_membership,

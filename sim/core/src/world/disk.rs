@@ -45,6 +45,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 pub use corruption::{CorruptedSector, CorruptionKind, CorruptionRequest};
+pub(crate) use report::LostItems;
 pub use report::{
     Completion, DeviceOutcome, DisplayLost, DurableChanges, KillReport, PowerReport, Ticket,
 };

@@ -256,7 +256,7 @@ impl<'o> Environment<'_, 'o> {
     }
 
     fn recompute_disk_faults(&mut self, node: Node) {
-        let faults = self.nemesis.disk_faults(node);
+        let faults = self.nemesis.disk_faults(node, self.config.file_names);
         let machine = &mut self.machines[node];
         if machine.io.faults.full != faults.full {
             machine.disk.set_full(faults.full);

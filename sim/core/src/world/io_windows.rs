@@ -11,7 +11,7 @@ use std::fmt;
 
 use synod_adapter::fact::value_hash;
 use synod_adapter::ids::Node;
-use synod_adapter::internal::default_runner;
+use synod_adapter::internal::FileNames;
 use synod_adapter::process::Output;
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_port::files::{DiskOp, FileName, OpId};
@@ -26,8 +26,8 @@ pub enum FileClass {
 }
 
 impl FileClass {
-    fn of(name: FileName) -> Self {
-        if let Some(real) = default_runner().and_then(|runner| runner.real_name(name)) {
+    fn of(names: FileNames, name: FileName) -> Self {
+        if let Some(real) = names.real(name) {
             // The name on the disk has a hash, and a number can be anywhere in the real one.
             let words = real
                 .split_inclusive(['-', '.', '_'])
@@ -127,7 +127,7 @@ impl IoWindowTracker {
         let summarise = |output: &Output| match output {
             Output::Send { to, bytes } => OutputSummary::Send(*to, value_hash(bytes)),
             Output::Reply { to, bytes } => OutputSummary::Reply(to.0, value_hash(bytes)),
-            Output::Disk { what, .. } if change(what).is_some() => OutputSummary::Change,
+            Output::Disk { what, .. } if is_change(what) => OutputSummary::Change,
             Output::Disk { .. } => OutputSummary::Read,
             Output::Ready | Output::Note(_) | Output::Halt { .. } => OutputSummary::Nothing,
         };
@@ -135,8 +135,8 @@ impl IoWindowTracker {
         self.stepped = Some(StepSummary { node, asked });
     }
 
-    pub(super) fn submitted(&mut self, node: Node, op: OpId, request: &DiskOp) {
-        let Some((name, classes)) = change(request) else {
+    pub(super) fn submitted(&mut self, names: FileNames, node: Node, op: OpId, request: &DiskOp) {
+        let Some((name, classes)) = change(names, request) else {
             return;
         };
         self.changes += 1;
@@ -196,10 +196,19 @@ impl IoWindowTracker {
     }
 }
 
+fn is_change(request: &DiskOp) -> bool {
+    change(FileNames::default(), request).is_some()
+}
+
 /// Returns the name of `request` and the classes that it modifies, or `None` for a read.
-fn change(request: &DiskOp) -> Option<(&'static str, [Option<FileClass>; 2])> {
-    let of = |file: &FileName| [Some(FileClass::of(*file)), None];
-    let named = |file: &FileName| [Some(FileClass::of(*file)), Some(FileClass::Directory)];
+fn change(names: FileNames, request: &DiskOp) -> Option<(&'static str, [Option<FileClass>; 2])> {
+    let of = |file: &FileName| [Some(FileClass::of(names, *file)), None];
+    let named = |file: &FileName| {
+        [
+            Some(FileClass::of(names, *file)),
+            Some(FileClass::Directory),
+        ]
+    };
     Some(match request {
         DiskOp::List | DiskOp::Length(_) | DiskOp::Read { .. } => return None,
         DiskOp::Write { file, .. } => ("write", of(file)),

@@ -7,6 +7,7 @@ mod active;
 mod description;
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::FileNames;
 use synod_adapter::time::{Instant, Span};
 use synod_scenario::fault::{Fault, LinkFault};
 use synod_scenario::kinds::{DiskImpairment, Trait};
@@ -108,13 +109,16 @@ impl Nemesis {
     }
 
     /// Returns the combined effect of the active faults on the disk of `node`.
-    pub fn disk_faults(&self, node: Node) -> DiskFaults {
+    pub fn disk_faults(&self, node: Node, names: FileNames) -> DiskFaults {
         let mut combined = DiskFaults::default();
         let impairments = self
             .on(node)
             .flat_map(|it| it.disk.iter().map(|disk| (it.number, disk)));
         for (fault, (impairment, prefix)) in impairments {
-            let files = || FileClass(prefix.clone());
+            let files = || FileClass {
+                selector: prefix.clone(),
+                names,
+            };
             let rate = |ppm| FailureRate {
                 fault,
                 ppm,

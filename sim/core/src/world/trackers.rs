@@ -79,7 +79,7 @@ impl Trackers {
             answers: AnswerTracker::default(),
             rarity: observed_triggers(&config.plan)
                 .any(|trigger| matches!(trigger, RareDiskOperation | RareLogLine))
-                .then(RarityTracker::default),
+                .then(|| RarityTracker::new(config.file_names)),
             observations: ObservationTracker::default(),
             accepts: None,
             durability: None,

@@ -2,6 +2,7 @@
 
 use synod_adapter::Return;
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::internal::FileNames;
 use synod_adapter::process::{ClientReply, Output};
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_adapter::time::Instant;
@@ -47,7 +48,8 @@ impl TriggerMatcher<'_> {
         };
         let matches = move |output: &_| self.matches(now, node, *output, trigger);
         let outputs = outputs.iter().enumerate().filter(matches).take(limit);
-        let stores = matching_stores(buffered, trigger).map(|store| (0, store));
+        let stores =
+            matching_stores(self.config.file_names, buffered, trigger).map(|store| (0, store));
         stores.chain(outputs.map(move |(index, output)| {
             // An acknowledgement binds the replica only once it has left.
             let is_write_ack =
@@ -97,12 +99,12 @@ impl TriggerMatcher<'_> {
                 // A crash is decided before the stores of its step are performed.
                 let mut buffered = self.machines.memory_buffer.iter();
                 let disk = &self.machines[node].disk;
-                selects(prefix, *file)
+                selects(self.config.file_names, prefix, *file)
                     && (disk.is_unsynced(*file)
                         || buffered.any(|op| stored_file(op) == Some(*file)))
             }
             (Trigger::Disk(kind, prefix), Output::Disk { what, .. }) => {
-                matches_disk_op(what, *kind, prefix)
+                matches_disk_op(self.config.file_names, what, *kind, prefix)
             }
             (Trigger::CompletesQuorum, Output::Send { bytes, .. }) => {
                 let accepts = self.trackers.accepts.as_ref();
@@ -237,9 +239,13 @@ impl Trackers {
 }
 
 /// Returns the indexes of the `ops` that match `trigger`. A store counts as a write.
-pub(super) fn matching_stores(ops: &[MemoryOp], trigger: &Trigger) -> impl Iterator<Item = usize> {
+pub(super) fn matching_stores(
+    names: FileNames,
+    ops: &[MemoryOp],
+    trigger: &Trigger,
+) -> impl Iterator<Item = usize> {
     (0..ops.len()).filter(move |index| match (trigger, stored_file(&ops[*index])) {
-        (Trigger::Disk(DiskTriggerOp::Write, prefix), Some(file)) => selects(prefix, file),
+        (Trigger::Disk(DiskTriggerOp::Write, prefix), Some(file)) => selects(names, prefix, file),
         _ => false,
     })
 }
@@ -257,8 +263,8 @@ pub(super) const fn acts_on_outputs(fault: &Fault) -> bool {
 }
 
 /// Returns whether `op` is of `kind` and acts on one of `files`.
-fn matches_disk_op(op: &DiskOp, kind: DiskTriggerOp, files: &str) -> bool {
-    let is_selected = |file: &FileName| selects(files, *file);
+fn matches_disk_op(names: FileNames, op: &DiskOp, kind: DiskTriggerOp, files: &str) -> bool {
+    let is_selected = |file: &FileName| selects(names, files, *file);
     match (kind, op) {
         _ if is_directory_sync(op) => kind == DiskTriggerOp::SyncDir,
         (DiskTriggerOp::Create, DiskOp::Create(file))
@@ -302,13 +308,20 @@ mod tests {
         ];
         for (index, (word, kind)) in DiskTriggerOp::WORDS.iter().enumerate() {
             let matching = |prefix| -> Vec<usize> {
-                let matches = |index: &usize| matches_disk_op(&operations[*index], *kind, prefix);
+                let matches = |index: &usize| {
+                    matches_disk_op(FileNames::default(), &operations[*index], *kind, prefix)
+                };
                 (0..operations.len()).filter(matches).collect()
             };
             assert_eq!(matching("log"), [index], "{word}");
             let involves_tmp = matches!(kind, DiskTriggerOp::Rename | DiskTriggerOp::SyncDir);
             assert_eq!(!matching("tmp").is_empty(), involves_tmp, "{word}");
         }
-        assert!(!matches_disk_op(&DiskOp::List, DiskTriggerOp::Write, ""));
+        assert!(!matches_disk_op(
+            FileNames::default(),
+            &DiskOp::List,
+            DiskTriggerOp::Write,
+            ""
+        ));
     }
 }

@@ -251,7 +251,7 @@ impl DynCluster<'_> {
         {
             ops.truncate(crash.memory_ops_before(&mut self.ctx, node, ops.len()));
         }
-        let matches = |it: &_| matching_stores(ops, it).count();
+        let matches = |trigger: &_| matching_stores(self.config.file_names, ops, trigger).count();
         if self.nemesis.fire_triggers(node, matches) {
             self.environment().on_triggers_fired();
         }
@@ -344,7 +344,7 @@ impl DynCluster<'_> {
 
     fn submit_disk_op(&mut self, node: Node, id: OpId, request: DiskOp) {
         if let Some(windows) = &mut self.crash_points.windows {
-            windows.submitted(node, id, &request);
+            windows.submitted(self.config.file_names, node, id, &request);
         }
         if self.audits.is_targeted() && self.storage_checks.reads_corruption(node, &request) {
             self.audits.on_corruption_found(node);

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use synod_adapter::data_loss::StoredFile;
+use synod_adapter::internal::FileNames;
 use synod_port::files::FileName;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
@@ -44,13 +45,25 @@ impl Disk {
         choices: &mut dyn DecisionSource,
         by: FaultSite,
     ) -> Vec<CorruptedSector> {
+        self.corrupt_files(FileNames::of_default_engine(), rot, choices, by)
+    }
+
+    /// As [`Self::corrupt`], for the engine that has these `names`.
+    pub(crate) fn corrupt_files(
+        &mut self,
+        names: FileNames,
+        rot: &CorruptionRequest<'_>,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
+    ) -> Vec<CorruptedSector> {
+        let is_selected = |file| selects(names, &rot.spots.files, file);
         choices.about(DecisionTarget::Fault(by));
         let label = StreamKey::fault(Topic::BitRot, by);
-        let mut places = self.corruptible_sectors(&rot.spots.files, Option::is_some);
+        let mut places = self.corruptible_sectors(&is_selected, Option::is_some);
         if rot.spots.tail {
             self.retain_tail(&mut places);
         } else if choices.draw(StreamKey::fault(Topic::UnusedRot, by), UNUSED_ONE_IN) == 0 {
-            let unused = self.corruptible_sectors(&rot.spots.files, Option::is_none);
+            let unused = self.corruptible_sectors(&is_selected, Option::is_none);
             places = if unused.is_empty() { places } else { unused };
         }
         let mut hits = Vec::new();
@@ -205,17 +218,17 @@ impl Disk {
     }
 
     /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable
-    /// name matches `selector`.
+    /// name `is_selected`.
     pub(super) fn corruptible_sectors(
         &self,
-        selector: &str,
+        is_selected: &dyn Fn(FileName) -> bool,
         which: fn(&Sector) -> bool,
     ) -> Vec<SectorLocation> {
         let files = self
             .directory
             .durable
             .iter()
-            .filter(|(name, _)| selects(selector, *name));
+            .filter(|(name, _)| is_selected(*name));
         let sound = |(name, file)| {
             let settled = self
                 .file(file)

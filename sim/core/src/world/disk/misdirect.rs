@@ -147,7 +147,7 @@ impl Disk {
         choices: &mut dyn DecisionSource,
         by: FaultSite,
     ) -> Vec<CorruptedSector> {
-        let mut places = self.corruptible_sectors("", Option::is_some);
+        let mut places = self.corruptible_sectors(&|_| true, Option::is_some);
         let Some(at) = places
             .iter()
             .position(|place| (place.file, place.sector) == (hidden.file, hidden.sector))

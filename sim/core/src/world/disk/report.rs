@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 
 use super::sector::SECTOR;
 use smallvec::SmallVec;
-use synod_adapter::internal::default_runner;
+use synod_adapter::internal::FileNames;
 use synod_port::files::{DiskError, DiskOk, FileName};
 use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 
@@ -141,6 +141,19 @@ pub struct DisplayLost<'a>(pub &'a [UnsyncedItem]);
 
 impl Display for DisplayLost<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (items, names) = (self.0, FileNames::of_default_engine());
+        LostItems { items, names }.fmt(f)
+    }
+}
+
+/// As [`DisplayLost`], for the engine that has these `names`.
+pub(crate) struct LostItems<'a> {
+    pub items: &'a [UnsyncedItem],
+    pub names: FileNames,
+}
+
+impl Display for LostItems<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let is_sector = |item: &UnsyncedItem| {
             matches!(
                 item.part,
@@ -154,13 +167,13 @@ impl Display for DisplayLost<'_> {
         let belong_together = |one: &UnsyncedItem, next: &UnsyncedItem| {
             one.file == next.file && is_sector(one) == is_sector(next)
         };
-        for (index, group) in self.0.chunk_by(belong_together).enumerate() {
+        for (index, group) in self.items.chunk_by(belong_together).enumerate() {
             if index > 0 {
                 f.write_str("; ")?;
             }
             let is_word = group[0].part.as_word().is_some();
             // A program with names of its own also knows no sectors.
-            let real_name = default_runner().and_then(|runner| runner.real_name(group[0].file));
+            let real_name = self.names.real(group[0].file);
             let (mut before, separator) = match group {
                 [first, ..] if is_sector(first) && real_name.is_some() => ("bytes ", ", "),
                 [_] if is_word => ("word ", ""),

@@ -180,7 +180,7 @@ impl Lifecycle<'_, '_> {
                 {
                     self.ctx.fault_counts.credit(fault);
                 }
-                count_lost_data(self.ctx, node, &report);
+                count_lost_data(self.ctx, self.config.file_names, node, &report);
             }
         }
     }

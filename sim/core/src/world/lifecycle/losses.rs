@@ -3,15 +3,25 @@
 use std::fmt::Display;
 
 use synod_adapter::ids::Node;
+use synod_adapter::internal::FileNames;
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::unsynced::UnsyncedItem;
 
 use crate::world::context::Context;
 use crate::world::counters::Effect;
-use crate::world::disk::{DisplayLost, PowerReport};
+use crate::world::disk::{LostItems, PowerReport};
 
 /// Counts and traces the data that a power loss has destroyed.
-pub(in crate::world) fn count_lost_data(ctx: &mut Context<'_>, node: Node, report: &PowerReport) {
+pub(in crate::world) fn count_lost_data(
+    ctx: &mut Context<'_>,
+    file_names: FileNames,
+    node: Node,
+    report: &PowerReport,
+) {
+    let shown = |items| LostItems {
+        items,
+        names: file_names,
+    };
     count_torn_writes(ctx, node, report.torn_writes + report.under_way.torn_writes);
     let lost = report.sectors.iter();
     let (words, sectors): (Vec<_>, Vec<_>) = lost
@@ -20,14 +30,14 @@ pub(in crate::world) fn count_lost_data(ctx: &mut Context<'_>, node: Node, repor
     name_files(ctx, &words);
     let (count, words) = (
         u32::try_from(words.len()).unwrap_or(u32::MAX),
-        DisplayLost(&words),
+        shown(&words),
     );
     let words = format_args!("the power loss discards unfenced {words}");
     count_losses(ctx, Effect::LostWords, node, count, &words);
     name_files(ctx, &sectors);
     let sectors: &dyn Display = match sectors[..] {
         [] => &"sectors of a removed file",
-        _ => &DisplayLost(&sectors),
+        _ => &shown(&sectors),
     };
     let sectors = format_args!("the power loss discards unsynced {sectors}");
     count_losses(
@@ -40,7 +50,7 @@ pub(in crate::world) fn count_lost_data(ctx: &mut Context<'_>, node: Node, repor
     name_files(ctx, &report.names);
     let names: &dyn Display = match report.names[..] {
         [] => &"an unsynced change to the directory",
-        _ => &DisplayLost(&report.names),
+        _ => &shown(&report.names),
     };
     let names = format_args!("the power loss undoes {names}");
     let reverted_names = report.lost_names + report.returned_names;

@@ -1,6 +1,7 @@
 //! The faults that act on a replica's disk operations, and the decision whether an operation fails.
 
 use synod_adapter::ids::FaultNumber;
+use synod_adapter::internal::FileNames;
 use synod_adapter::time::{Instant, Span};
 use synod_port::files::DiskError;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
@@ -41,11 +42,15 @@ impl DiskFaults {
 
 /// The prefix or pattern of the files that a fault affects. An empty one stands for the whole disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct FileClass(pub String);
+pub(crate) struct FileClass {
+    pub selector: String,
+    pub names: FileNames,
+}
 
 impl FileClass {
     fn includes(&self, op: &PendingDiskOp) -> bool {
-        self.0.is_empty() || op.file.is_some_and(|file| selects(&self.0, file))
+        let is_selected = |file| selects(self.names, &self.selector, file);
+        self.selector.is_empty() || op.file.is_some_and(is_selected)
     }
 }
 

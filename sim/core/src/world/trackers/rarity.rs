@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_adapter::internal::{default_runner, template};
+use synod_adapter::internal::{FileNames, template};
 use synod_adapter::subdirectories::is_directory_sync;
 use synod_adapter::{DiskOp, Output};
 
@@ -13,14 +13,26 @@ const COMMON_FROM: u8 = 2;
 /// The most distinct outputs that are counted. No further ones are rare.
 const SIGNATURES_MAX: usize = 10_000;
 
-#[derive(Clone, Default)]
+/// Counts similar outputs over all replicas of a run.
+#[derive(Clone)]
 pub(crate) struct RarityTracker {
+    file_names: FileNames,
+    /// The occurrences of each [`signature`]. It has at most [`SIGNATURES_MAX`] entries.
     counts: BTreeMap<u64, u8>,
 }
 
 impl RarityTracker {
+    pub const fn new(file_names: FileNames) -> Self {
+        Self {
+            file_names,
+            counts: BTreeMap::new(),
+        }
+    }
+
     pub fn record(&mut self, output: &Output) {
-        if let Some(signature) = signature(output).filter(|_| self.counts.len() < SIGNATURES_MAX) {
+        if let Some(signature) =
+            signature(self.file_names, output).filter(|_| self.counts.len() < SIGNATURES_MAX)
+        {
             let count = self.counts.entry(signature).or_default();
             *count = count.saturating_add(1);
         }
@@ -28,13 +40,13 @@ impl RarityTracker {
 
     pub fn is_rare(&self, output: &Output) -> bool {
         self.counts.len() < SIGNATURES_MAX
-            && signature(output)
+            && signature(self.file_names, output)
                 .is_some_and(|signature| self.counts.get(&signature) < Some(&COMMON_FROM))
     }
 }
 
 /// Returns a hash that similar log lines, or similar changes of a disk, share.
-fn signature(output: &Output) -> Option<u64> {
+fn signature(names: FileNames, output: &Output) -> Option<u64> {
     let hash = |text: &str| Digest::content(template(text).as_bytes());
     let (kind, file) = match output {
         Output::Note(line) => return Some(hash(line)),
@@ -51,9 +63,5 @@ fn signature(output: &Output) -> Option<u64> {
         },
         _ => return None,
     };
-    let real = default_runner().and_then(|runner| runner.real_name(*file));
-    Some(hash(&format!(
-        "{kind} {}",
-        real.as_deref().unwrap_or(file.as_str())
-    )))
+    Some(hash(&format!("{kind} {}", names.shown(*file))))
 }

@@ -1,0 +1,66 @@
+//! Maps the names on a simulated disk to those that an engine uses.
+
+use std::fmt;
+
+use crate::{FileName, Subject, catalog};
+
+/// The names by which one engine knows its files.
+///
+/// A name on the simulated disk has at most 23 bytes, so the runner of an unmodified server shortens
+/// longer ones around a hash. For example, `0000000000000001-0000000000000002.snap` may be stored as
+/// `000000000~Xk3f9aQz.snap`. Scenarios and reports use the long name. The default value is for an
+/// engine that uses the names on the disk.
+#[derive(Clone, Copy, Default)]
+pub struct FileNames {
+    /// The engine, if it has a runner.
+    engine: Option<&'static dyn Subject>,
+}
+
+impl FileNames {
+    /// Returns the names of `engine`.
+    #[must_use]
+    pub fn of(engine: &'static dyn Subject) -> Self {
+        Self {
+            engine: engine.runner().map(|_| engine),
+        }
+    }
+
+    /// Returns the names of the process's default engine, for a released function that is told no engine.
+    #[must_use]
+    pub fn of_default_engine() -> Self {
+        catalog::all().next().map(Self::of).unwrap_or_default()
+    }
+
+    /// Returns the engine's own name for `file`, without a directory, if it has names of its own.
+    #[must_use]
+    pub fn real(self, file: FileName) -> Option<String> {
+        self.engine?.runner()?.real_name(file)
+    }
+
+    /// Returns the name of `file` for a user to read.
+    #[must_use]
+    pub fn shown(self, file: FileName) -> String {
+        self.real(file).unwrap_or_else(|| file.to_string())
+    }
+
+    fn engine_name(self) -> Option<&'static str> {
+        self.engine.map(Subject::name)
+    }
+}
+
+/// The catalog gives each engine a unique name.
+impl PartialEq for FileNames {
+    fn eq(&self, other: &Self) -> bool {
+        self.engine_name() == other.engine_name()
+    }
+}
+
+impl Eq for FileNames {}
+
+impl fmt::Debug for FileNames {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("FileNames")
+            .field(&self.engine_name())
+            .finish()
+    }
+}
