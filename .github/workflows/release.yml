@@ -13,7 +13,7 @@ jobs:
   build:
     strategy:
       matrix:
-        # A Linux program needs the glibc that it was linked against, which is 2.36 in this image.
+        # Programs linked in this image need glibc 2.34, as first-sweep.md states. A newer image may raise that.
         # Docker's seccomp profile forbids the `personality` call that a simulated server needs.
         include:
           - { platform: linux-x86_64, os: ubuntu-24.04, container: { image: "rust:1.95-bookworm", options: --security-opt seccomp=unconfined } }
