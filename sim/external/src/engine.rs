@@ -23,9 +23,6 @@ use crate::replica::Replica;
 use crate::runner::ChildRunner;
 use crate::workload::ChildWorkload;
 
-/// The engine that this process tests, if it is an external one.
-static INSTALLED: OnceLock<&Engine> = OnceLock::new();
-
 /// The reason why an engine cannot be tested.
 #[derive(Debug, thiserror::Error)]
 #[error("the command `{command}` {problem}")]
@@ -47,6 +44,8 @@ pub(crate) struct Declared {
     pub leads_is_event: bool,
     codec: Codec,
     options: Vec<SubjectOption>,
+    /// The engine's entry in the catalog, once it is installed. At most one engine of a process is.
+    installed: OnceLock<&'static Engine>,
 }
 
 impl Engine {
@@ -84,6 +83,7 @@ impl Engine {
             leads_is_event: handshake.leads_is_event(),
             codec: Codec(handshake),
             options: options.collect(),
+            installed: OnceLock::new(),
         }))))
     }
 
@@ -108,14 +108,19 @@ impl Engine {
                 problem: format!("cannot be tested: {reason}"),
             }
         })?;
-        INSTALLED.get_or_init(|| engine);
+        engine.0.installed.get_or_init(|| engine);
         Ok(())
     }
 
     /// Returns the engine that was [installed](Self::install), if any.
     #[must_use]
     pub fn installed() -> Option<&'static Self> {
-        INSTALLED.get().copied()
+        let mut runners = catalog::all().filter_map(Subject::runner);
+        runners.find_map(|runner| runner.installed_engine()?.downcast_ref())
+    }
+
+    pub(crate) fn as_installed(&self) -> Option<&'static Self> {
+        self.0.installed.get().copied()
     }
 
     /// Returns the time limit of a step.

@@ -1,5 +1,6 @@
 //! What a sweep needs to know about the child processes of an [`Engine`].
 
+use std::any::Any;
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,6 +15,15 @@ pub(crate) struct ChildRunner<'a>(pub &'a Engine);
 impl Runner for ChildRunner<'_> {
     fn option(&self) -> &'static str {
         "--exec"
+    }
+
+    fn selection(&self) -> Option<(&str, Duration)> {
+        let engine = self.0.as_installed()?;
+        Some((engine.command()?, engine.step_timeout()))
+    }
+
+    fn installed_engine(&self) -> Option<&'static dyn Any> {
+        Some(self.0.as_installed()?)
     }
 
     fn provenance(&self) -> Vec<(&'static str, &str)> {

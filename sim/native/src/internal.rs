@@ -1,6 +1,7 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 pub use crate::clients::fuzzing::{decode_http_reply, decode_resp_reply};
+pub use crate::server::install_selected;
 pub use crate::standalone::{Ending, Standalone, Streams};
 
 /// Says what differs if programs see the host's CPU, and not the fixed one.

@@ -9,7 +9,7 @@ use std::{fs, io};
 use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
-use synod_adapter::internal::Platform;
+use synod_adapter::internal::{Platform, Runner};
 use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::{Features, NativeServer, TrialReport};
@@ -63,7 +63,10 @@ pub(crate) struct Definition {
     pub file: &'static ServerFile,
     pub spin_limit: Duration,
     pub initial_files: setup::Cache,
-    /// As the user gave it.
+    /// The value of `--server`, if that option has selected this server. For a built-in server, it is
+    /// a name such as `etcd`, while `path` is the unpacked file.
+    argument: OnceLock<String>,
+    /// The server file, as reproducers name it.
     path: String,
     folder: PathBuf,
     options: Vec<SubjectOption>,
@@ -217,6 +220,7 @@ impl Server {
                 .into_iter()
                 .map(|it| warning(Source::new(&shown, text), it).to_string())
                 .collect(),
+            argument: OnceLock::new(),
             path: shown,
             folder: folder.clone(),
             options: options.collect(),
@@ -261,6 +265,46 @@ impl Server {
         let file = self.0.file;
         catalog::register_as_default(Box::leak(Box::new(self)))
             .map_err(|reason| unrunnable(file, reason))
+    }
+}
+
+/// Installs the `server` that `--server argument` selects, so that workers get the same argument.
+///
+/// # Errors
+/// Fails as [`Server::install`] does.
+pub fn install_selected(server: Server, argument: &str) -> Result<(), ServerError> {
+    let stored = server.0.argument.set(argument.to_owned());
+    stored.expect("installing consumes the only handle of a server");
+    server.install()
+}
+
+impl Runner for &Definition {
+    fn option(&self) -> &'static str {
+        "--server"
+    }
+
+    fn selection(&self) -> Option<(&str, Duration)> {
+        Some((self.argument.get()?, self.spin_limit))
+    }
+
+    fn provenance(&self) -> Vec<(&'static str, &str)> {
+        NativeServer::provenance(*self).into()
+    }
+
+    fn identity(&self) -> u64 {
+        self.identity
+    }
+
+    fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {
+        transcript::first_difference(run)
+    }
+
+    fn real_name(&self, name: FileName) -> Option<String> {
+        mount::real_name(name)
+    }
+
+    fn take_error(&self) -> Option<String> {
+        self.recorder.take_error()
     }
 }
 
@@ -344,6 +388,10 @@ impl Subject for Server {
 
     fn command(&self) -> Option<&'static str> {
         Some(&self.0.file.command)
+    }
+
+    fn runner(&self) -> Option<Box<dyn Runner + '_>> {
+        Some(Box::new(self.0))
     }
 
     fn native_server(&self) -> Option<&dyn NativeServer> {

@@ -1,5 +1,6 @@
 //! The part of an engine that runs its replicas as other processes.
 
+use std::any::Any;
 use std::cell::Cell;
 use std::time::Duration;
 
@@ -9,6 +10,17 @@ use crate::{FileName, Subject, catalog};
 pub trait Runner {
     /// Returns the command-line option that selects the engine.
     fn option(&self) -> &'static str;
+
+    /// Returns the values of that option and of `--step-timeout` with which another process gets this
+    /// engine. Returns `None` if the program registers the engine itself, because its workers do too.
+    fn selection(&self) -> Option<(&str, Duration)> {
+        None
+    }
+
+    /// Returns the engine if it is installed, so that its crate can recover its type from the catalog.
+    fn installed_engine(&self) -> Option<&'static dyn Any> {
+        None
+    }
 
     /// Returns the keys and values with which a reproducer identifies the engine.
     fn provenance(&self) -> Vec<(&'static str, &str)>;
