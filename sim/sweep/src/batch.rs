@@ -9,7 +9,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
 
-use crate::job_context::JobContext;
+use crate::invocation::Invocation;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
 use crate::settings::{Artifacts, Job, Settings, Target};
@@ -55,9 +55,9 @@ impl BatchRunner<'_, '_> {
             until: None,
             halt: self.halt,
         };
-        let context = JobContext::new(self.known);
-        pool.work_in_context(
-            &context,
+        let invocation = Invocation::of_catalog().with_known(self.known);
+        pool.work_for(
+            &invocation,
             &mut place,
             &mut || items.next(),
             &mut |detailed| {

@@ -3,8 +3,9 @@
 use std::sync::OnceLock;
 
 use synod_adapter::catalog;
-use synod_adapter::internal::default_runner;
 use xxhash_rust::xxh3::xxh3_64;
+
+use crate::invocation::Invocation;
 
 /// Facts about the build that only the top crate's build script knows.
 ///
@@ -46,7 +47,7 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub fn identity() -> &'static str {
     static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
     static COMMAND_HASH: OnceLock<String> = OnceLock::new();
-    if let Some(runner) = default_runner() {
+    if let Some(runner) = Invocation::of_catalog().runner() {
         return COMMAND_HASH.get_or_init(|| {
             format!(
                 "{:016x}",

@@ -16,13 +16,13 @@ use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 
+use crate::invocation::Invocation;
 use crate::job::JobReport;
-use crate::job_context::JobContext;
 use crate::measured_cost::{MeasuredCost, SAVE_INTERVAL};
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
 use crate::reruns::{self, FailureReruns, RerunQueue};
-use crate::resource_usage::{cpu_time_with_descendants, own_peak_rss};
+use crate::resource_usage::own_peak_rss;
 use crate::result_folder::{ResultFolder, RunInfo};
 use crate::results::IndexedResult;
 use crate::run_index::RunIndex;
@@ -80,7 +80,8 @@ pub fn sweep(
     folder: Option<&mut ResultFolder>,
     audience: &mut dyn ProgressListener,
 ) -> SweepResult {
-    let (began, cpu_before) = (Instant::now(), cpu_time_with_descendants());
+    let invocation = Invocation::of_catalog().with_known(&info.known);
+    let (began, cpu_before) = (Instant::now(), invocation.cpu_time());
     let mut broken = Vec::new();
     let read_error = RefCell::new(None);
     let read = |line: IndexedResult| line.map_err(|error| read_error.replace(Some(error))).ok();
@@ -121,9 +122,8 @@ pub fn sweep(
         until: conduct.time.and_then(|time| began.checked_add(time)),
         halt: conduct.interrupted,
     };
-    let context = JobContext::new(&info.known);
     if !reached_max_fail {
-        let worked = pool.work_in_context(&context, place_of_work, &mut next, &mut |done| {
+        let worked = pool.work_for(&invocation, place_of_work, &mut next, &mut |done| {
             let report = done.report;
             let cost = &mut spent.cost;
             let cpu = Duration::from_nanos(report.cpu_ns).as_secs_f64();
@@ -171,13 +171,12 @@ pub fn sweep(
         with_delayed_halt(conduct.interrupted, &halt, || {
             while !halt.load(Ordering::Relaxed) && repeats.request_unfinished(&recorder.tally) {
                 let mut next = || reruns::next(&waiting);
-                let worked =
-                    again.work_in_context(&context, place_of_work, &mut next, &mut |done| {
-                        let report = done.report;
-                        spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
-                        recorder.save_rerun(&mut repeats, &report);
-                        ControlFlow::Continue(())
-                    });
+                let worked = again.work_for(&invocation, place_of_work, &mut next, &mut |done| {
+                    let report = done.report;
+                    spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
+                    recorder.save_rerun(&mut repeats, &report);
+                    ControlFlow::Continue(())
+                });
                 if let Err(HarnessError(reason)) = worked {
                     broken.push(reason);
                     break;
@@ -194,7 +193,7 @@ pub fn sweep(
     } = recorder;
     // Unlike the sum over runs, this includes the coordinator and the start of each worker. It
     // omits the subprocesses of replicas that a worker has killed, so either may be the larger.
-    if let (Some(start), Some(end)) = (cpu_before, cpu_time_with_descendants()) {
+    if let (Some(start), Some(end)) = (cpu_before, invocation.cpu_time()) {
         let by_system = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
         spent.cost.cpu_seconds = spent.cost.cpu_seconds.max(by_system);
     }

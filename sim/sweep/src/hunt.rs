@@ -13,8 +13,8 @@ use synod_reports::record::Verdict;
 
 use crate::ablation::ablate;
 use crate::batch::{BatchRunner, Detection, failed_a_check};
+use crate::invocation::Invocation;
 use crate::pool::{Executor, HarnessError};
-use crate::resource_usage::cpu_time_with_descendants;
 use crate::seeds::Seeds;
 use crate::settings::{CheckScope, Settings, Target};
 
@@ -77,10 +77,12 @@ pub fn hunt_within<'a>(
     place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
     progress: &mut dyn FnMut(&HuntCounters),
 ) -> Result<HuntResult, HarnessError> {
-    let cpu_before = cpu_time_with_descendants().unwrap_or_default();
+    let invocation = Invocation::of_catalog();
+    let cpu_before = invocation.cpu_time().unwrap_or_default();
     // A run that hangs or crashes reports no CPU time; the system counts that of its dead worker.
     let is_spent = |count: &HuntCounters, limit: Duration| {
-        let by_system = cpu_time_with_descendants()
+        let by_system = invocation
+            .cpu_time()
             .unwrap_or_default()
             .saturating_sub(cpu_before);
         count.cpu_seconds >= limit.as_secs_f64() || count.lost > 0 && by_system >= limit

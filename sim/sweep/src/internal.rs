@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+pub use crate::invocation::Invocation;
 pub use crate::page::witnesses::witnesses;
 use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
 pub use crate::shrink::search_threads::SearchThreads;

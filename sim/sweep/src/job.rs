@@ -18,11 +18,10 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::build;
 use crate::entry_counts;
 use crate::internal::PARTLY_SHRUNK_FILE;
-use crate::job_context::JobContext;
+use crate::invocation::Invocation;
 use crate::known_logs;
 use crate::lost_run;
 use crate::page::run as page;
-use crate::resource_usage::cpu_time_of_runs;
 use crate::result_folder::failure_folder;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
 use crate::shrink::trial_runner::TargetFailure;
@@ -131,18 +130,18 @@ pub fn execute_in_detail(
     item: &Job,
     announce: &mut dyn FnMut(&str),
 ) -> Result<DetailedReport, String> {
-    execute_in_context(source, settings, &JobContext::default(), item, announce)
+    execute_for(source, settings, &Invocation::of_catalog(), item, announce)
 }
 
-/// As [`execute_in_detail`], for a job of a sweep or a hunt.
-pub(crate) fn execute_in_context(
+/// As [`execute_in_detail`], for a job of `invocation`.
+pub(crate) fn execute_for(
     source: &mut dyn PlanSource,
     settings: &Settings,
-    context: &JobContext,
+    invocation: &Invocation,
     item: &Job,
     announce: &mut dyn FnMut(&str),
 ) -> Result<DetailedReport, String> {
-    let started = cpu_time_of_runs();
+    let started = invocation.cpu_time_of_runs();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
     let drawn = source.plan(&item.target)?;
@@ -195,12 +194,14 @@ pub(crate) fn execute_in_context(
                 record: Recording::Story,
                 ..spec.clone()
             };
-            known_logs::refine(&mut outcome.record, &context.known, || {
-                match outcome.tale[..] {
+            known_logs::refine(
+                &mut outcome.record,
+                &invocation.log_rules,
+                || match outcome.tale[..] {
                     [] => source.run(&logged).tale,
                     _ => outcome.tale.clone(),
-                }
-            });
+                },
+            );
         }
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
@@ -240,7 +241,7 @@ pub(crate) fn execute_in_context(
         }
         Artifacts::Shrunk(budget) => {
             let fingerprint = fingerprint_of_run(&report.line.record);
-            let progress = context
+            let progress = invocation
                 .folder()
                 .map(|folder| failure_folder(folder, &fingerprint).join(PARTLY_SHRUNK_FILE));
             let shrunk = TargetFailure::of(&report.line.record)
@@ -259,7 +260,7 @@ pub(crate) fn execute_in_context(
         runner.take_error();
     }
     report.origin = origin;
-    report.cpu_ns = match (started, cpu_time_of_runs()) {
+    report.cpu_ns = match (started, invocation.cpu_time_of_runs()) {
         (Some(started), Some(ended)) => {
             u64::try_from(ended.saturating_sub(started).as_nanos()).unwrap_or(u64::MAX)
         }

@@ -12,6 +12,8 @@ use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::known::{KnownFailure, is_fingerprint};
 use toml::value::Datetime;
 
+use crate::known_logs::LogRule;
+
 /// The content of the file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -106,7 +108,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
                  again: {reason}"
             ));
         } else {
-            let entry = KnownFailure {
+            let general = KnownFailure {
                 fingerprint: CHECKS.stored(&fingerprint).to_owned(),
                 scenarios: scenarios
                     .iter()
@@ -117,8 +119,8 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
                 runs: 0,
             };
             known.push(match log {
-                Some(pattern) => crate::known_logs::requiring(entry, &pattern),
-                None => entry,
+                Some(pattern) => LogRule { general, pattern }.into_stored(),
+                None => general,
             });
         }
     }

@@ -1,9 +1,10 @@
 //! Known failures that require a line in the event log.
 //!
 //! A run that has the line gets a fingerprint of its own, and the entry matches only that one. Runs without the
-//! line stay a separate failure. A [`KnownFailure`] cannot gain a field, so its reason ends with the rule.
+//! line stay a separate failure.
 
 use regex_lite::Regex;
+use serde::{Deserialize, Serialize};
 use synod_check::trace::event_log::Line;
 use synod_reports::fingerprint::{fingerprint_of_run, untagged};
 use synod_reports::internal::{refined_fingerprint, with_fingerprint};
@@ -13,47 +14,62 @@ use synod_reports::record::RunRecord;
 const RULE_START: &str = " [the runs of ";
 const RULE_MIDDLE: &str = " that log: ";
 
-/// Returns an entry for those runs of `known` in which a line matches `pattern`.
-pub(crate) fn requiring(known: KnownFailure, pattern: &str) -> KnownFailure {
-    KnownFailure {
-        fingerprint: refined_fingerprint(&known.fingerprint, pattern),
-        reason: format!(
+/// A known failure with a `log`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct LogRule {
+    /// The entry as the user wrote it, which also matches the runs without the line.
+    pub general: KnownFailure,
+    /// A regular expression. An invalid one, from an edited `run.json`, matches no line.
+    pub pattern: String,
+}
+
+impl LogRule {
+    /// Returns the fingerprint of the runs that have the line.
+    fn fingerprint(&self) -> String {
+        refined_fingerprint(&self.general.fingerprint, &self.pattern)
+    }
+
+    /// Returns the form that `run.json`, the reports and the released functions have. Its reason ends
+    /// with the rule: `A slow disk. [the runs of progress-1a2b3c4d that log: fsync took]`.
+    pub fn into_stored(self) -> KnownFailure {
+        let fingerprint = self.fingerprint();
+        let Self { general, pattern } = self;
+        let reason = format!(
             "{}{RULE_START}{}{RULE_MIDDLE}{pattern}]",
-            known.reason, known.fingerprint
-        ),
-        ..known
+            general.reason, general.fingerprint
+        );
+        KnownFailure {
+            fingerprint,
+            reason,
+            ..general
+        }
+    }
+
+    /// Reverses [`Self::into_stored`]. Returns `None` for an entry without a `log`.
+    pub fn from_stored(stored: &KnownFailure) -> Option<Self> {
+        let (reason, rule) = stored.reason.strip_suffix(']')?.rsplit_once(RULE_START)?;
+        let (fingerprint, pattern) = rule.split_once(RULE_MIDDLE)?;
+        let general = KnownFailure {
+            fingerprint: fingerprint.to_owned(),
+            reason: reason.to_owned(),
+            ..stored.clone()
+        };
+        let pattern = pattern.to_owned();
+        Some(Self { general, pattern })
     }
 }
 
-/// Returns the pattern of `known`, if it has one and applies to the failure of `record`.
-fn pattern_for(known: &KnownFailure, record: &RunRecord) -> Option<Regex> {
-    let (_, rule) = known.reason.strip_suffix(']')?.rsplit_once(RULE_START)?;
-    let (fingerprint, pattern) = rule.split_once(RULE_MIDDLE)?;
-    let general = KnownFailure {
-        fingerprint: fingerprint.to_owned(),
-        ..known.clone()
-    };
-    let applies = general.matches(
-        &fingerprint_of_run(record),
-        record.verdict.name(),
-        &record.scenario,
-    );
-    applies.then(|| Regex::new(pattern).ok())?
-}
-
-/// Gives a failure the fingerprint of the first entry whose line it has. `log` is called only if one applies.
-pub(crate) fn refine(
-    record: &mut RunRecord,
-    known: &[KnownFailure],
-    log: impl FnOnce() -> Vec<Line>,
-) {
+/// Gives a failure the fingerprint of the first rule whose line it has. `log` is called only if one applies.
+pub(crate) fn refine(record: &mut RunRecord, rules: &[LogRule], log: impl FnOnce() -> Vec<Line>) {
     let log = std::cell::LazyCell::new(log);
-    let is_logged = |entry: &&KnownFailure| {
-        pattern_for(entry, record)
-            .is_some_and(|pattern| log.iter().any(|line| pattern.is_match(&line.text)))
+    let is_logged = |pattern: Regex| log.iter().any(|line| pattern.is_match(&line.text));
+    let matches = |rule: &&LogRule| {
+        let (fingerprint, class) = (fingerprint_of_run(record), record.verdict.name());
+        rule.general.matches(&fingerprint, class, &record.scenario)
+            && Regex::new(&rule.pattern).is_ok_and(is_logged)
     };
-    if let Some(entry) = known.iter().find(is_logged) {
+    if let Some(rule) = rules.iter().find(matches) {
         let message = untagged(record.message.as_deref().unwrap_or_default());
-        record.message = Some(with_fingerprint(&message, &entry.fingerprint));
+        record.message = Some(with_fingerprint(&message, &rule.fingerprint()));
     }
 }

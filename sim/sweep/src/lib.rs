@@ -75,8 +75,8 @@ pub mod hunt;
 pub mod injectable_bugs;
 #[doc(hidden)]
 pub mod internal;
+mod invocation;
 pub mod job;
-mod job_context;
 pub mod known_failures;
 mod known_logs;
 mod lost_run;

@@ -18,8 +18,8 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::run_length;
 
-use crate::job::{DetailedReport, JobReport, execute_in_context};
-use crate::job_context::JobContext;
+use crate::invocation::Invocation;
+use crate::job::{DetailedReport, JobReport, execute_for};
 use crate::lost_run;
 use crate::settings::{Job, Settings, Target};
 use crate::source::PlanSource;
@@ -87,21 +87,21 @@ impl WorkerPool<'_> {
         next: &mut (dyn FnMut() -> Option<Job> + Send),
         sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
-        self.work_in_context(&JobContext::default(), place, next, sink)
+        self.work_for(&Invocation::of_catalog(), place, next, sink)
     }
 
-    /// As [`Self::work_in_detail`], for the jobs of a sweep or a hunt.
-    pub(crate) fn work_in_context(
+    /// As [`Self::work_in_detail`], for the jobs of `invocation`.
+    pub(crate) fn work_for(
         &self,
-        context: &JobContext,
+        invocation: &Invocation,
         place: &mut Executor<'_>,
         next: &mut (dyn FnMut() -> Option<Job> + Send),
         sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         match place {
-            Executor::Here(source) => self.work_in_process(context, *source, next, sink),
+            Executor::Here(source) => self.work_in_process(invocation, *source, next, sink),
             Executor::Children(program, arguments) => {
-                self.work_in_children(context, program, arguments, next, sink)
+                self.work_in_children(invocation, program, arguments, next, sink)
             }
         }
     }
@@ -116,14 +116,14 @@ impl WorkerPool<'_> {
 
     fn work_in_process(
         &self,
-        context: &JobContext,
+        invocation: &Invocation,
         source: &mut dyn PlanSource,
         next: &mut dyn FnMut() -> Option<Job>,
         sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         while !self.is_draining() {
             let Some(item) = next() else { break };
-            let report = execute_in_context(source, self.settings, context, &item, &mut |_| ())
+            let report = execute_for(source, self.settings, invocation, &item, &mut |_| ())
                 .map_err(HarnessError)?;
             if sink(report).is_break() {
                 break;
@@ -134,7 +134,7 @@ impl WorkerPool<'_> {
 
     fn work_in_children(
         &self,
-        context: &JobContext,
+        invocation: &Invocation,
         program: &PathBuf,
         arguments: &[String],
         next: &mut (dyn FnMut() -> Option<Job> + Send),
@@ -149,7 +149,7 @@ impl WorkerPool<'_> {
             for _ in 0..self.jobs.max(1) {
                 let supervisor = Supervisor {
                     pool: self,
-                    context,
+                    invocation,
                     program,
                     arguments,
                     next: &next,
@@ -182,7 +182,7 @@ impl WorkerPool<'_> {
 /// Runs one worker process at a time, and restarts it when it dies.
 struct Supervisor<'a> {
     pool: &'a WorkerPool<'a>,
-    context: &'a JobContext,
+    invocation: &'a Invocation,
     program: &'a PathBuf,
     arguments: &'a [String],
     next: &'a (dyn Fn() -> Option<Job> + Sync),
@@ -211,11 +211,11 @@ impl Supervisor<'_> {
             let next = pending.front().map(|item| item.number);
             let settings = self.pool.settings;
             let after_death = suspect.is_some() && suspect == next;
-            let child = match WorkerProcess::start_in_context(
+            let child = match WorkerProcess::start_for(
                 self.program,
                 self.arguments,
                 settings,
-                self.context,
+                self.invocation,
                 after_death,
             ) {
                 Ok(child) => child,

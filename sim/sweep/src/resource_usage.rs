@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use synod_adapter::internal::default_runner;
+use crate::invocation::Invocation;
 
 /// Returns the user and system time of this process and of all children that it has waited for.
 #[must_use]
@@ -45,18 +45,7 @@ pub fn own_cpu_time() -> Option<Duration> {
 /// between runs.
 #[must_use]
 pub fn cpu_time_of_runs() -> Option<Duration> {
-    match default_runner() {
-        Some(_) => cpu_time_with_descendants(),
-        None => own_cpu_time(),
-    }
-}
-
-/// Returns [`cpu_time_with_children`], plus the time of replicas that are idle or were orphaned.
-pub(crate) fn cpu_time_with_descendants() -> Option<Duration> {
-    Some(
-        cpu_time_with_children()?
-            + default_runner().map_or(Duration::ZERO, |runner| runner.unreaped_cpu_time()),
-    )
+    Invocation::of_catalog().cpu_time_of_runs()
 }
 
 /// Returns the CPU time so far of the process with this id. Linux only.

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::ids::FaultNumber;
-use synod_adapter::internal::default_runner;
 use synod_adapter::process::Subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::known_names::names;
@@ -27,6 +26,7 @@ use synod_scenario::units::Diagnostic;
 
 use crate::applicability::{is_built_in, why_inapplicable};
 use crate::injectable_bugs::bugs;
+use crate::invocation::Invocation;
 use crate::settings::{CheckScope, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
@@ -177,14 +177,15 @@ pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str,
 fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
     let subject = subject_of(settings, scenario)?;
     let started = default_subject();
-    if let Some(option) = default_runner().map(|runner| runner.option())
+    if let Some(runner) = Invocation::of_catalog().runner()
         && settings.subject.is_none()
         && subject.name() != started
     {
         return Some(format!(
-            "{} is written for `{}`, but {option} starts `{started}`: choose one with --subject",
+            "{} is written for `{}`, but {} starts `{started}`: choose one with --subject",
             SCENARIOS.shown(&scenario.name),
-            subject.name()
+            subject.name(),
+            runner.option()
         ));
     }
     why_inapplicable(subject, settings.bug.as_ref(), scenario)

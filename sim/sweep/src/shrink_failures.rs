@@ -14,8 +14,8 @@ use synod_reports::tally::failure_of;
 
 use crate::atomic_file::write_atomically;
 use crate::internal::PARTLY_SHRUNK_FILE;
+use crate::invocation::Invocation;
 use crate::job::JobReport;
-use crate::job_context::JobContext;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
     ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found,
@@ -133,8 +133,10 @@ pub fn shrink_failures_with_progress(
     }
     let mut outcomes: Vec<Option<ShrinkOutcome>> = failures.iter().map(|_| None).collect();
     let mut unwritten = None;
-    let context = JobContext::new(&info.known).saving_in(folder.path());
-    let worked = pool.work_in_context(&context, place, &mut || items.next(), &mut |done| {
+    let invocation = Invocation::of_catalog()
+        .with_known(&info.known)
+        .saving_in(folder.path());
+    let worked = pool.work_for(&invocation, place, &mut || items.next(), &mut |done| {
         let report = done.report;
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");

@@ -16,13 +16,12 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use synod_adapter::internal::{default_platform, default_runner};
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::watchdog;
 use synod_scenario::plan::run_length;
 
-use crate::job::{DetailedReport, execute_in_context};
-use crate::job_context::WorkerSetup;
+use crate::invocation::{Invocation, WorkerSetup};
+use crate::job::{DetailedReport, execute_for};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
 use crate::resource_usage::{own_cpu_time, own_peak_rss};
@@ -111,6 +110,11 @@ pub fn work_from(
     address_space: u64,
     open: impl FnOnce(&Settings) -> Result<Box<dyn PlanSource>, String>,
 ) -> u8 {
+    // The coordinator may die before it has sent its own invocation.
+    let own = Invocation::of_catalog();
+    if !own.platform().limits_own_steps {
+        std::thread::spawn(watch_for_hung_step);
+    }
     let (sender, lines) = mpsc::sync_channel(64);
     std::thread::spawn(move || {
         for line in BufReader::new(std::io::stdin())
@@ -122,20 +126,22 @@ pub fn work_from(
             }
         }
         // The coordinator has finished or died.
-        default_runner().inspect(|runner| runner.stop_idle_processes());
+        own.runner().inspect(|runner| runner.stop_idle_processes());
         std::process::exit(0);
     });
-    if !default_platform().limits_own_steps {
-        std::thread::spawn(watch_for_hung_step);
-    }
     let Ok(first) = lines.recv() else { return 0 };
     let opened = serde_json::from_str::<WorkerSetup>(&first)
         .map_err(|error| error.to_string())
-        .and_then(|WorkerSetup { settings, context }| {
-            memory_limit::limit(run_length::memory_limit(address_space, settings.length));
-            Ok((open(&settings)?, settings, context))
-        });
-    let (mut source, settings, context) = match opened {
+        .and_then(
+            |WorkerSetup {
+                 settings,
+                 invocation,
+             }| {
+                memory_limit::limit(run_length::memory_limit(address_space, settings.length));
+                Ok((open(&settings)?, settings, invocation))
+            },
+        );
+    let (mut source, settings, invocation) = match opened {
         Ok(opened) => opened,
         Err(reason) => {
             send("fail", &json(&reason));
@@ -161,10 +167,10 @@ pub fn work_from(
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => 0,
         };
-        let done = execute_in_context(
+        let done = execute_for(
             source.as_mut(),
             &settings,
-            &context,
+            &invocation,
             &item,
             &mut |scenario| send("start", &format!("{} {seed} {scenario}", item.number)),
         );

@@ -13,7 +13,7 @@ use synod_core::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
 use crate::github_log::escape_workflow_commands;
-use crate::job_context::{JobContext, WorkerSetup};
+use crate::invocation::{Invocation, WorkerSetup};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit::is_allocation_failure;
 use crate::resource_usage::process_cpu_time;
@@ -90,21 +90,21 @@ impl WorkerProcess {
         settings: &Settings,
         after_death: bool,
     ) -> std::io::Result<Self> {
-        Self::start_in_context(
+        Self::start_for(
             program,
             arguments,
             settings,
-            &JobContext::default(),
+            &Invocation::of_catalog(),
             after_death,
         )
     }
 
-    /// As [`Self::start`], for the jobs of a sweep or a hunt.
-    pub(crate) fn start_in_context(
+    /// As [`Self::start`], for the jobs of `invocation`.
+    pub(crate) fn start_for(
         program: &PathBuf,
         arguments: &[String],
         settings: &Settings,
-        context: &JobContext,
+        invocation: &Invocation,
         after_death: bool,
     ) -> std::io::Result<Self> {
         let mut command = Command::new(program);
@@ -179,7 +179,7 @@ impl WorkerProcess {
         // If the worker is already dead, the first call of `receive` detects that.
         let _ = child.write(&WorkerSetup {
             settings: settings.clone(),
-            context: context.clone(),
+            invocation: invocation.clone(),
         });
         Ok(child)
     }
