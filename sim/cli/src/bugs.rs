@@ -90,7 +90,7 @@ pub fn run(arguments: &BugsArgs) -> u8 {
                 card.class,
                 card.difficulty,
                 card.source,
-                crate::terminal::invocation(),
+                crate::terminal::own_command(),
                 card.name
             )),
         },

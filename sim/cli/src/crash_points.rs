@@ -28,7 +28,7 @@ use synod_sweep::source::PlanSource;
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, json_document};
 use crate::scenario_warnings::load_and_warn;
-use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, fail, own_command, print, print_stderr, shell_quote};
 use crate::units;
 
 /// The default scenario.
@@ -268,7 +268,7 @@ fn write_reproducer(
     }
     out.push_str(&format!(
         "Reproduce with: {} replay {}",
-        invocation(),
+        own_command(),
         shell_quote(&path.to_string_lossy())
     ));
     Ok(out)

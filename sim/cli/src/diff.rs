@@ -25,7 +25,7 @@ use crate::replay::replay_run;
 use crate::run_selector::{RunSelector, flags_for};
 use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{
-    self, CommandError, fail, invocation, print, print_stderr, program_of_sweep,
+    self, CommandError, fail, own_command, print, print_stderr, program_of_sweep,
 };
 
 /// Arguments of `diff`.
@@ -303,7 +303,7 @@ fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String,
             Side::Folder(path) => {
                 print_stderr(&format!(
                     "To see where they diverge, run `{} replay {}{} -v` with each build",
-                    program_of_sweep(&path).unwrap_or_else(invocation),
+                    program_of_sweep(&path).unwrap_or_else(own_command),
                     which.to_arguments(&RunOptions::default()),
                     flags_for(&result_folder::read_info(&path)?.settings)
                 ));

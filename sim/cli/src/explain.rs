@@ -27,7 +27,7 @@ use crate::failure_summary::{cause_sections, filter_for};
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::shrink::USUAL_BUDGET;
-use crate::terminal::{self, CommandError, invocation, print, print_stderr};
+use crate::terminal::{self, CommandError, own_command, print, print_stderr};
 use crate::units;
 
 /// The maximum number of jumps in the failure rate that are reported.
@@ -131,7 +131,7 @@ pub fn run(arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
     }
     print_stderr(&format!(
         "Replay with: {} replay {}",
-        invocation(),
+        own_command(),
         arguments.which.to_arguments(&arguments.run)
     ));
     if halt() {

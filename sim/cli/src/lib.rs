@@ -222,8 +222,8 @@ const VERBOSITY_MAX: u8 = 2;
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let (cli, matches) = match parse(&arguments) {
-        Ok((Invocation::Released(cli), matches)) => (*cli, matches),
-        Ok((Invocation::Run(arguments, global, exec), _)) => {
+        Ok((CommandLine::Released(cli), matches)) => (*cli, matches),
+        Ok((CommandLine::Run(arguments, global, exec), _)) => {
             terminal::init(&global);
             return run::run(arguments, exec.step_timeout(), global.verbose > 0);
         }
@@ -303,12 +303,12 @@ fn definition() -> clap::Command {
 }
 
 /// A parsed command line. [`Command`] is exhaustive, so it lacks the later subcommands.
-enum Invocation {
+enum CommandLine {
     Released(Box<Cli>),
     Run(run::RunArgs, GlobalOptions, ExecOptions),
 }
 
-fn parse(arguments: &[OsString]) -> Result<(Invocation, clap::ArgMatches), clap::Error> {
+fn parse(arguments: &[OsString]) -> Result<(CommandLine, clap::ArgMatches), clap::Error> {
     let mut command = definition();
     let mut matches = command.try_get_matches_from_mut(arguments)?;
     if matches.contains_id("server") {
@@ -319,17 +319,17 @@ fn parse(arguments: &[OsString]) -> Result<(Invocation, clap::ArgMatches), clap:
     {
         return Err(command.error(ErrorKind::ArgumentConflict, message));
     }
-    let invocation = match matches.subcommand_matches("run") {
-        Some(run) => Invocation::Run(
+    let line = match matches.subcommand_matches("run") {
+        Some(run) => CommandLine::Run(
             run::RunArgs::from_arg_matches(run)?,
             GlobalOptions::from_arg_matches(&matches)?,
             ExecOptions::from_arg_matches(&matches)?,
         ),
-        None => Invocation::Released(Box::new(
+        None => CommandLine::Released(Box::new(
             Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?,
         )),
     };
-    Ok((invocation, matches))
+    Ok((line, matches))
 }
 
 /// Returns the text of `--version`.

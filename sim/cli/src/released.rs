@@ -51,8 +51,8 @@ modules! {
         mod sweep => crate::sweep::{SweepArgs, resume_conflict as not_with_resume, run};
         mod terminal => crate::terminal::{
             CommandError as Failed, fail, final_status as settled, init as set_up,
-            interrupt_flag as interrupts, invocation, print, print_stderr as say, progress,
-            shell_quote as quoted, warn,
+            interrupt_flag as interrupts, own_command as invocation, print, print_stderr as say,
+            progress, shell_quote as quoted, warn,
         };
         mod trace => crate::trace::{TraceArgs, run};
         mod triage => crate::triage::{TriageArgs, run};

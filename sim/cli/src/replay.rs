@@ -32,7 +32,7 @@ use crate::gdb::GdbOptions;
 use crate::inspect::{self, InspectOptions};
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::run_selector::RunSelector;
-use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, warn};
+use crate::terminal::{self, CommandError, fail, own_command, print, print_stderr, warn};
 use crate::{exit, export};
 
 /// Arguments of `replay`.
@@ -224,13 +224,13 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
         if !is_shrunk(&arguments.which.target) {
-            print_stderr(&format!("Shrink with: {} shrink {named}", invocation()));
+            print_stderr(&format!("Shrink with: {} shrink {named}", own_command()));
         }
         print_stderr(&match &arguments.out {
             Some(out) => format!("View: {}", out.join(HTML_REPORT_FILE).display()),
             None => format!(
                 "View: {} trace {named} --as html --out {HTML_REPORT_FILE}",
-                invocation()
+                own_command()
             ),
         });
     }
@@ -378,7 +378,7 @@ fn execute(
         }
     }
     let named = which.to_arguments(options);
-    let (report, again) = (run.report, format!("{} replay {named}", invocation()));
+    let (report, again) = (run.report, format!("{} replay {named}", own_command()));
     let replayed = ReplayedRun {
         report,
         named,

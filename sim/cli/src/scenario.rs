@@ -25,7 +25,7 @@ use synod_sweep::settings::Settings;
 use crate::exit::{PASSED, USAGE};
 use crate::options::GlobalOptions;
 use crate::run_selector::ambiguous_scenario_message;
-use crate::terminal::{self, CommandError, invocation, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, own_command, print_stderr, shell_quote};
 use crate::try_scenario::{self, TryArgs};
 use crate::units;
 
@@ -318,7 +318,7 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
             }
             print_stderr(&format!(
                 "Try it with: {} scenario try {}",
-                invocation(),
+                own_command(),
                 shell_quote(&path)
             ));
             print(&format!("{path}\n"))

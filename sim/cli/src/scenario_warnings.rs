@@ -3,7 +3,7 @@
 use synod_sweep::scenario_source::{SelectedScenarios, SourceError};
 use synod_sweep::settings::Settings;
 
-use crate::terminal::{invocation, warn};
+use crate::terminal::{own_command, warn};
 
 /// One `--set` can cause a warning in every scenario of the library.
 const SHOWN_MAX: usize = 10;
@@ -22,7 +22,7 @@ pub(super) fn print_warnings(warnings: &[String]) {
         warn(&format!(
             "and {} more: `{} scenario check` shows all",
             warnings.len() - SHOWN_MAX,
-            invocation()
+            own_command()
         ));
     }
 }

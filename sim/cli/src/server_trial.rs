@@ -16,7 +16,7 @@ use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
 use crate::failure_summary::{failure_summary, section};
-use crate::terminal::{CommandError, invocation, warn};
+use crate::terminal::{CommandError, own_command, warn};
 
 /// Returns a script that uses the server's admin commands and its lock, if it has any.
 fn further_steps(subject: &dyn Subject) -> Option<String> {
@@ -121,7 +121,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
         }
         return Ok(());
     };
-    let (synod, name) = (invocation(), subject.name());
+    let (synod, name) = (own_command(), subject.name());
     let replay = format!("{synod} replay {SERVER_TRIAL} --seed 0");
     let (finding, evidence, causes) = match verdict {
         (Verdict::Safety, false) => (

@@ -18,7 +18,7 @@ use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
 use crate::run_selector::{FailingRun, RunSelector};
-use crate::terminal::{self, CommandError, invocation, print, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, own_command, print, print_stderr, shell_quote};
 use crate::units;
 use crate::{exit, interrupt};
 
@@ -147,7 +147,7 @@ fn try_run(arguments: &ShrinkArgs, global: &GlobalOptions) -> Result<u8, Command
     }
     print_stderr(&format!(
         "Replay with: {} replay {}",
-        invocation(),
+        own_command(),
         shell_quote(&out.to_string_lossy())
     ));
     if interrupted.load(std::sync::atomic::Ordering::Relaxed) {

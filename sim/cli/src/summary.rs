@@ -28,7 +28,7 @@ use synod_sweep::shrink_failures::ShrinkOutcome;
 use crate::options::GlobalOptions;
 use crate::run_selector::flags_for;
 use crate::terminal::{
-    CommandError, invocation, print, print_stderr, program_of_sweep, shell_quote, workflow_command,
+    CommandError, own_command, print, print_stderr, program_of_sweep, shell_quote, workflow_command,
 };
 
 /// The number of never-combined fault pairs that `-v` lists. `index.html` shows all of them.
@@ -111,7 +111,7 @@ pub fn replay_commands(info: &RunInfo, path: &Path) -> ReplayCommand {
     let once = info.once.iter().map(|(name, _)| name);
     let scenarios = info.scenarios.iter().chain(once);
     ReplayCommand {
-        program: program_of_sweep(path).unwrap_or_else(invocation),
+        program: program_of_sweep(path).unwrap_or_else(own_command),
         folder: shell_quote(&path.to_string_lossy()),
         scenarios: scenarios
             .map(|name| (name.clone(), shell_quote(&info.settings.argument_for(name))))

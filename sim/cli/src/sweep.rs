@@ -45,7 +45,7 @@ use crate::summary::{
 };
 use crate::sweep_report::SweepReport;
 use crate::terminal::{
-    self, CommandError, fail, invocation, print, print_stderr, shell_quote, warn,
+    self, CommandError, fail, own_command, print, print_stderr, shell_quote, warn,
 };
 use crate::track::TrackOptions;
 use crate::{exit, interrupt, units};
@@ -547,7 +547,7 @@ fn sweep(
                 "nondeterminism: {} gave a different result when it was \
                  re-run. To find where two runs diverge: {} replay {} --diff {seed} -vv",
                 run_name(scenario, *seed),
-                invocation(),
+                own_command(),
                 again.run(failure)
             ),
         );
@@ -624,7 +624,7 @@ fn show(
                 print(&format!("  results in {}\n", path.display()));
                 print(&format!("  overview: {}\n", overview_file(path).display()));
                 if summary.interrupted {
-                    let (program, folder) = (invocation(), shell_quote(&path.to_string_lossy()));
+                    let (program, folder) = (own_command(), shell_quote(&path.to_string_lossy()));
                     print(&format!("Resume with: {program} sweep --resume {folder}\n"));
                 }
             }

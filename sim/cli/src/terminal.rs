@@ -239,7 +239,7 @@ pub(crate) fn progress_line(global: &GlobalOptions, line: &str) {
 /// The command is `cargo run` in the workspace that built the program, `synod` if that name
 /// resolves to it through `PATH`, and otherwise the program's path.
 #[must_use]
-pub fn invocation() -> String {
+pub fn own_command() -> String {
     with_engine(program_invocation())
 }
 
@@ -254,7 +254,7 @@ fn with_engine(program: String) -> String {
 /// says whether the engine is linked into this program.
 pub(crate) fn install_command(is_harness: bool) {
     let program = match is_harness {
-        true => invocation(),
+        true => own_command(),
         false => with_engine(command::BUILT_IN.to_owned()),
     };
     if program != command::BUILT_IN {

@@ -21,7 +21,7 @@ use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::run_selector::{ambiguous_scenario_message, flags_for};
 use crate::scenario_warnings::load_and_warn;
-use crate::terminal::{self, CommandError, fail, invocation, print, shell_quote, warn};
+use crate::terminal::{self, CommandError, fail, own_command, print, shell_quote, warn};
 use crate::units;
 
 /// The value of `--bugs` that selects every bug.
@@ -195,7 +195,7 @@ fn single_scenario(argument: &str, selection: &Selection) -> Result<String, Comm
         ([name], []) => Ok(name.clone()),
         ([], [_]) => Err(CommandError::usage(format!(
             "`{argument}` is a reproducer, which is a single run: use `{} replay {}`",
-            invocation(),
+            own_command(),
             shell_quote(argument)
         ))),
         _ => Err(ambiguous_scenario_message(argument, &selection.all()).into()),
@@ -225,7 +225,7 @@ fn status(all: &Evaluation, halted: bool, arguments: &TryArgs, settings: &Settin
             "{} of {} failed: inspect the first with `{} replay {} --seed {}{} -v`",
             all.failed.len(),
             count(all.runs, "run"),
-            invocation(),
+            own_command(),
             shell_quote(&arguments.scenario),
             failed.seed,
             flags_for(settings)
