@@ -18,6 +18,9 @@ struct Launcher {
 }
 
 /// Unset while a built-in engine is tested.
+///
+/// This is a global because released functions that are told no engine show commands: the scenario
+/// loader, the `Display` of errors, and [`issue`](crate::triage::issue). It never affects a run.
 static LAUNCHER: OnceLock<Launcher> = OnceLock::new();
 
 /// Records that the shell words `program`, run in the quoted `folder`, test this process's engine.

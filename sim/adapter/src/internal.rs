@@ -17,9 +17,7 @@ pub use self::file_names::FileNames;
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
 pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
 pub use self::random_stream::RandomStream;
-pub use self::runner::{
-    Runner, allow_step_reuse, default_platform, default_runner, may_reuse_steps,
-};
+pub use self::runner::{Runner, allow_step_reuse, may_reuse_steps};
 use crate::Node;
 
 /// The part of a disk operation that [`DiskOp`] cannot express.

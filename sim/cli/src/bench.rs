@@ -11,6 +11,7 @@ use synod_reports::measurement::{self, Measurement};
 use synod_scenario::library::Library;
 use synod_sweep::bench::default_suite;
 use synod_sweep::bench::single_thread::{self, BenchmarkSizes};
+use synod_sweep::internal::Invocation;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::Settings;
 
@@ -52,8 +53,8 @@ pub struct BenchArgs {
 
 /// Runs `synod bench` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
-    if !crate::exec::arguments().is_empty() {
+pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
+    if !crate::exec::arguments(invocation).is_empty() {
         let message = "`bench` copies runs, so it cannot measure child processes: remove --exec or \
                        --server, or unset SYNOD_EXEC or SYNOD_SERVER. `sweep` reports the speed of any engine";
         return fail(exit::USAGE, message);

@@ -17,9 +17,9 @@ use synod_reports::fingerprint::untagged;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
 use synod_sweep::atomic_file::write_atomically;
+use synod_sweep::internal::Invocation;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::resource_usage::cpu_time_of_runs;
 use synod_sweep::result_folder::REPRO_FILE;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{CheckScope, Settings, Target};
@@ -113,9 +113,13 @@ pub struct CrashPointsArgs {
 
 /// Runs `synod crash-points` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
+pub(crate) fn run(
+    invocation: &Invocation,
+    arguments: &CrashPointsArgs,
+    global: &GlobalOptions,
+) -> u8 {
     let scenario = match &*arguments.scenario {
-        DEFAULT_SCENARIO if synod_adapter::internal::default_platform().uses_server_suite => {
+        DEFAULT_SCENARIO if invocation.platform().uses_server_suite => {
             synod_scenario::internal::SERVER_CRASH_POINTS
         }
         named => named,
@@ -136,7 +140,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
         forks: arguments.limit,
         failures: arguments.max_fail,
     };
-    let began = cpu_time_of_runs();
+    let began = invocation.cpu_time_of_runs();
     let bar = terminal::progress(global, None);
     let survey = crash_points(&spec, bounds, &mut |survey| bar.set_position(survey.forks));
     bar.finish_and_clear();
@@ -146,7 +150,8 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
             &format!("there is no engine named {:?}", spec.subject),
         );
     };
-    let spent = cpu_time_of_runs()
+    let spent = invocation
+        .cpu_time_of_runs()
         .zip(began)
         .map(|(now, then)| now.saturating_sub(then).as_secs_f64());
     let seconds = spent.unwrap_or_default();

@@ -3,23 +3,20 @@
 //! The options apply to every subcommand. They are not part of [`GlobalOptions`](crate::options::GlobalOptions),
 //! because programs construct that struct.
 
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
-use synod_adapter::{Subject, catalog};
+use synod_adapter::Subject;
 use synod_external::Engine;
+use synod_sweep::internal::Invocation;
 
 use crate::terminal::CommandError;
 use crate::{Command, built_in_servers, server_file, terminal, units};
 
 /// The default of `--step-timeout`.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The values of `--server` and `--step-timeout`, once that server is installed.
-static SERVER: OnceLock<(String, Duration)> = OnceLock::new();
 
 #[derive(Args)]
 pub(crate) struct ExecOptions {
@@ -50,13 +47,10 @@ impl ExecOptions {
             (Some(exec), None) => Engine::start(exec, step_timeout)
                 .and_then(Engine::install)
                 .map_err(CommandError::usage),
-            (None, Some(file)) => {
-                SERVER.get_or_init(|| (file.clone(), step_timeout));
-                server_file::install(
-                    &built_in_servers::locate(file).map_err(CommandError::usage)?,
-                    step_timeout,
-                    !matches!(command, Command::Worker),
-                )
+            (None, Some(argument)) => {
+                let file = built_in_servers::locate(argument).map_err(CommandError::usage)?;
+                let needs_trial = !matches!(command, Command::Worker);
+                server_file::install(argument, &file, step_timeout, needs_trial)
             }
             (Some(_), Some(_)) => Err(CommandError::usage(
                 "--exec (or SYNOD_EXEC) and --server (or SYNOD_SERVER) cannot be used together",
@@ -76,11 +70,11 @@ pub(crate) fn with_server_defaults(command: clap::Command) -> clap::Command {
 }
 
 /// Warns if `command` will not run the engine of `--exec` or `--server`.
-pub(crate) fn warn_if_unused(command: &Command, matches: &ArgMatches) {
-    let Some(option) = arguments().into_iter().next() else {
+pub(crate) fn warn_if_unused(invocation: &Invocation, command: &Command, matches: &ArgMatches) {
+    let Some(option) = arguments(invocation).into_iter().next() else {
         return;
     };
-    let name = catalog::default_subject();
+    let name = invocation.engine.map_or("", Subject::name);
     let mut own = matches;
     while let Some((_, nested)) = own.subcommand() {
         own = nested;
@@ -103,16 +97,14 @@ pub(crate) fn warn_if_unused(command: &Command, matches: &ArgMatches) {
 }
 
 /// Returns the arguments with which another `synod` process tests the same engine.
-pub(crate) fn arguments() -> Vec<String> {
-    let of_server = SERVER
-        .get()
-        .map(|(file, timeout)| ("--server", file.as_str(), *timeout));
-    let of_engine =
-        Engine::installed().and_then(|it| Some(("--exec", it.command()?, it.step_timeout())));
-    let Some((option, value, step_timeout)) = of_engine.or(of_server) else {
+pub(crate) fn arguments(invocation: &Invocation) -> Vec<String> {
+    let Some(runner) = invocation.runner() else {
         return Vec::new();
     };
-    let mut arguments = vec![option.to_owned(), value.to_owned()];
+    let Some((value, step_timeout)) = runner.selection() else {
+        return Vec::new();
+    };
+    let mut arguments = vec![runner.option().to_owned(), value.to_owned()];
     if step_timeout != STEP_TIMEOUT {
         let milliseconds = step_timeout.as_millis().max(1);
         arguments.extend(["--step-timeout".to_owned(), format!("{milliseconds}ms")]);

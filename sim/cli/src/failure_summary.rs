@@ -37,6 +37,7 @@ use synod_check::reason::Involved;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::model::Scenario;
+use synod_sweep::internal::Invocation;
 use synod_sweep::job::JobReport;
 use synod_sweep::rerecord::typed_trace;
 
@@ -156,7 +157,7 @@ fn summary_parts(
         out.push_str(&stall::activity_section(log, &suspects));
     }
     out.push_str(&io_faults::sections(log, &suspects));
-    if synod_adapter::internal::default_platform().is_unmodifiable {
+    if Invocation::of_catalog().platform().is_unmodifiable {
         out.push_str(&server_logs::section_of(log, suspects.replica.as_deref()));
     }
     out.push_str(&stacks::sections(&trace.stacks));

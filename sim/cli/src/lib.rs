@@ -49,8 +49,8 @@ use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
-use synod_external::Engine;
 use synod_sweep::build::{self, BuildInfo};
+use synod_sweep::internal::Invocation;
 
 mod bench;
 mod bugs;
@@ -248,26 +248,27 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     if let Err(error) = exec.and_then(|exec| exec.install(&cli.command)) {
         return error.report();
     }
-    terminal::install_command(is_harness);
-    exec::warn_if_unused(&cli.command, &matches);
+    let invocation = Invocation::of_catalog();
+    terminal::install_command(&invocation, is_harness);
+    exec::warn_if_unused(&invocation, &cli.command, &matches);
     interrupt::allow_exit("The output is incomplete.");
     let status = match cli.command {
-        Command::Sweep(arguments) => sweep::run(&arguments, &cli.global),
-        Command::Replay(arguments) => replay::run(&arguments, &cli.global),
-        Command::Shrink(arguments) => shrink::run(&arguments, &cli.global),
+        Command::Sweep(arguments) => sweep::run(&invocation, &arguments, &cli.global),
+        Command::Replay(arguments) => replay::run(&invocation, &arguments, &cli.global),
+        Command::Shrink(arguments) => shrink::run(&invocation, &arguments, &cli.global),
         Command::Explain(arguments) => explain::run(&arguments, &cli.global),
         Command::Trace(arguments) => trace::run(&arguments, &cli.global),
         Command::CheckHistory(arguments) => check_history::run_parsed(&arguments, &matches),
         Command::Scenario(command) => scenario::run(command, &cli.global),
         Command::Bugs(arguments) => bugs::run(&arguments),
         Command::Hunt(arguments) => hunt::run(&arguments, &cli.global),
-        Command::CrashPoints(arguments) => crash_points::run(&arguments, &cli.global),
+        Command::CrashPoints(arguments) => crash_points::run(&invocation, &arguments, &cli.global),
         Command::Merge(arguments) => merge::run(&arguments, &cli.global),
         Command::Diff(arguments) => diff::run(&arguments, &cli.global),
         Command::Triage(arguments) => triage::run(&arguments),
         Command::NewHarness(arguments) => new_harness::run(&arguments),
         Command::Schema(arguments) => schema::run(&arguments),
-        Command::Bench(arguments) => bench::run(&arguments, &cli.global),
+        Command::Bench(arguments) => bench::run(&invocation, &arguments, &cli.global),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut definition(), "synod", &mut script);
@@ -285,7 +286,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         }
     };
     interrupt::forbid_exit();
-    Engine::installed().inspect(|engine| engine.stop_idle_children());
+    if let Some(runner) = invocation.runner() {
+        runner.stop_idle_processes();
+    }
     terminal::final_status(server_file::final_status(status))
 }
 

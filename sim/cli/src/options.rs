@@ -9,6 +9,7 @@ use clap::{Args, ValueEnum};
 use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_scenario::choices::Strategy;
+use synod_sweep::internal::Invocation;
 use synod_sweep::pool::Executor;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};
@@ -210,7 +211,8 @@ impl WorkerOptions {
             format!("cannot find this executable to start workers ({error}); use --in-process")
         })?;
         let weights = source.suite_weights().iter().map(u32::to_string).collect();
-        let arguments = [crate::exec::arguments(), vec!["worker".to_owned()], weights];
+        let engine = crate::exec::arguments(&Invocation::of_catalog());
+        let arguments = [engine, vec!["worker".to_owned()], weights];
         Ok(Executor::Children(program, arguments.concat()))
     }
 

@@ -14,7 +14,10 @@ use crate::run_selector::{FailingRun, RunSelector};
 modules! {
     mod cli {
         use crate::{Cli, Command, main, main_with};
-        mod bench => crate::bench::{BenchArgs, run};
+        mod bench {
+            use crate::bench::{BenchArgs};
+            use crate::released::commands::{bench as run};
+        }
         mod bugs => crate::bugs::{BugsArgs, run};
         mod card => crate::failure_summary::{
             failure_summary_of as card, filter_for_message as focus,
@@ -22,7 +25,10 @@ modules! {
         mod check_history => crate::check_history::{
             CheckHistoryArgs, FailedCasArg, FormatArg, InputArg, ModelArg, NilArg, run,
         };
-        mod crash_points => crate::crash_points::{CrashPointsArgs, run};
+        mod crash_points {
+            use crate::crash_points::{CrashPointsArgs};
+            use crate::released::commands::{crash_points as run};
+        }
         mod diff => crate::diff::{DiffArgs, run};
         mod exit => crate::exit::{
             FAILED, HARNESS, INCONCLUSIVE, INTERRUPTED, NONDETERMINISTIC, PASSED, USAGE, VACUOUS,
@@ -38,17 +44,26 @@ modules! {
             json_document as document, length_multiplier as length,
         };
         mod profile => crate::profile::{Profile};
-        mod replay => crate::replay::{
-            ReplayArgs, ReplayedRun as Replayed, exit_status as judged, replay_run as replayed, run,
-        };
+        mod replay {
+            use crate::replay::{
+                ReplayArgs, ReplayedRun as Replayed, exit_status as judged, replay_run as replayed,
+            };
+            use crate::released::commands::{replay as run};
+        }
         mod scenario => crate::scenario::{EXAMPLES, ScenarioCommand, run};
         mod schema => crate::schema::{SchemaArgs, run};
-        mod shrink => crate::shrink::{ShrinkArgs, run};
+        mod shrink {
+            use crate::shrink::{ShrinkArgs};
+            use crate::released::commands::{shrink as run};
+        }
         mod summary => crate::summary::{
             print_reproduce_commands as say_how_to_repeat, print_summary, replay_commands as again,
             report_sweep_to_github as tell_github, write_junit,
         };
-        mod sweep => crate::sweep::{SweepArgs, resume_conflict as not_with_resume, run};
+        mod sweep {
+            use crate::sweep::{SweepArgs, resume_conflict as not_with_resume};
+            use crate::released::commands::{sweep as run};
+        }
         mod terminal => crate::terminal::{
             CommandError as Failed, fail, final_status as settled, init as set_up,
             interrupt_flag as interrupts, own_command as invocation, print, print_stderr as say,
@@ -62,6 +77,28 @@ modules! {
             FailingRun as Failing, RunSelector as Which, ambiguous_scenario_message as several,
             flags_for as options_of,
         };
+    }
+}
+
+/// The subcommands that take an `Invocation`, with their released signatures.
+mod commands {
+    use synod_sweep::internal::Invocation;
+
+    use crate::options::GlobalOptions;
+
+    macro_rules! commands {
+        ($($name:ident($arguments:ident)),+) => {$(
+            /// Runs the subcommand and returns the exit status.
+            #[must_use]
+            pub fn $name(arguments: &crate::$name::$arguments, global: &GlobalOptions) -> u8 {
+                crate::$name::run(&Invocation::of_catalog(), arguments, global)
+            }
+        )+};
+    }
+
+    commands! {
+        bench(BenchArgs), crash_points(CrashPointsArgs), replay(ReplayArgs), shrink(ShrinkArgs),
+        sweep(SweepArgs)
     }
 }
 

@@ -19,6 +19,7 @@ use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
+use synod_sweep::internal::Invocation;
 use synod_sweep::job::{DetailedReport, JobReport};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
@@ -103,11 +104,15 @@ struct JsonOutput<'a> {
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
-    try_run(arguments, global).unwrap_or_else(|error| error.report())
+pub(crate) fn run(invocation: &Invocation, arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
+    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }
 
-fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+fn try_run(
+    invocation: &Invocation,
+    arguments: &ReplayArgs,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
     check_output(arguments)?;
     arguments.debugger.check()?;
     arguments
@@ -150,7 +155,7 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
         again,
     } = &replayed;
     let record = &report.line.record;
-    let compared = compared(report, &arguments.run);
+    let compared = compared(invocation, report, &arguments.run);
     match arguments.format {
         Format::Human => {
             print(&event_log_output(
@@ -248,7 +253,7 @@ pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
     let record = &replayed.report.line.record;
     match (
         exit::run_status(record.verdict, record.check.as_deref()),
-        compared(&replayed.report, options),
+        compared(&Invocation::of_catalog(), &replayed.report, options),
     ) {
         (exit::HARNESS, _) => exit::HARNESS,
         (_, Some(DigestComparison::Other)) => fail(
@@ -398,15 +403,15 @@ fn report_or_failure(
     })
 }
 
-fn compared(report: &JobReport, options: &RunOptions) -> Option<DigestComparison> {
-    let origin = report.origin.as_ref()?;
-    Some(compare(origin, &report.line.record, options))
-}
-
 /// Digests are compared only for the same build and the same run. A difference proves nothing for
 /// an external engine, whose code may have changed unnoticed.
-fn compare(origin: &ReproMetadata, record: &RunRecord, options: &RunOptions) -> DigestComparison {
-    match obstacle(origin, options) {
+fn compared(
+    invocation: &Invocation,
+    report: &JobReport,
+    options: &RunOptions,
+) -> Option<DigestComparison> {
+    let (origin, record) = (report.origin.as_ref()?, &report.line.record);
+    Some(match obstacle(origin, options) {
         Some(_) => DigestComparison::Incomparable,
         // A reproducer that names no check accepts any.
         None if origin.digest == record.digest
@@ -414,9 +419,9 @@ fn compare(origin: &ReproMetadata, record: &RunRecord, options: &RunOptions) -> 
         {
             DigestComparison::Same
         }
-        None if !crate::exec::arguments().is_empty() => DigestComparison::Incomparable,
+        None if !crate::exec::arguments(invocation).is_empty() => DigestComparison::Incomparable,
         None => DigestComparison::Other,
-    }
+    })
 }
 
 /// Returns the reason why the digests cannot be compared, if there is one.

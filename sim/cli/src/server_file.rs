@@ -1,13 +1,10 @@
 //! `--server`: tests an unmodified Linux server, on the one platform that has the runner.
 
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::Path;
 use std::time::Duration;
 
 use crate::built_in_servers::requirements_note;
 use crate::terminal::CommandError;
-
-static FILE: OnceLock<PathBuf> = OnceLock::new();
 
 /// The error on a platform without the runner.
 #[derive(Debug, thiserror::Error)]
@@ -26,13 +23,15 @@ pub(crate) const SCHEMA: Result<&str, UnsupportedPlatform> = Ok(synod_native::SC
 pub(crate) const SCHEMA: Result<&str, UnsupportedPlatform> = Err(UnsupportedPlatform);
 
 /// Makes the server in `file` the default engine, after a trial start if it `needs_trial`.
+/// `argument` is the value of `--server`.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) fn install(
+    argument: &str,
     file: &Path,
     spin_limit: Duration,
     needs_trial: bool,
 ) -> Result<(), CommandError> {
-    FILE.get_or_init(|| file.to_owned());
+    let unusable = |error| unusable(file, error);
     let server = synod_native::Server::load(file, spin_limit).map_err(unusable)?;
     if needs_trial {
         server
@@ -42,20 +41,17 @@ pub(crate) fn install(
         synod_native::internal::cpu_caveat().inspect(|caveat| crate::terminal::note(caveat));
         server.check_start().map_err(unusable)?;
     }
-    server.install().map_err(CommandError::usage)
+    synod_native::internal::install_selected(server, argument).map_err(CommandError::usage)
 }
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub(crate) fn install(_: &Path, _: Duration, _: bool) -> Result<(), CommandError> {
+pub(crate) fn install(_: &str, _: &Path, _: Duration, _: bool) -> Result<(), CommandError> {
     Err(CommandError::usage(UnsupportedPlatform))
 }
 
 /// Reports that the server or its client cannot run, with the requirements that its file states.
-pub(crate) fn unusable(error: impl ToString) -> CommandError {
-    let note = FILE
-        .get()
-        .and_then(|file| requirements_note(file))
-        .unwrap_or_default();
+pub(crate) fn unusable(file: &Path, error: impl ToString) -> CommandError {
+    let note = requirements_note(file).unwrap_or_default();
     CommandError::usage(error.to_string().trim_end().to_owned() + &note)
 }
 

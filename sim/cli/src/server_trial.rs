@@ -1,7 +1,7 @@
 //! Runs an unmodified server without faults before its default sweep, so that a mistake in its server
 //! file is not reported as a bug.
 
-use synod_adapter::{Subject, catalog};
+use synod_adapter::Subject;
 use synod_check::checkers::filter::{CheckFilter, EXPECTATION, REPLICA_AUDIT, UNEXPLAINED_HALT};
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
@@ -11,6 +11,7 @@ use synod_scenario::default_suite::SERVER_TRIAL;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::{embedded, load};
 use synod_sweep::applicability::fit;
+use synod_sweep::internal::Invocation;
 use synod_sweep::job::execute_in_detail;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
@@ -21,7 +22,7 @@ use crate::terminal::{CommandError, own_command, warn};
 /// Returns a script that uses the server's admin commands and its lock, if it has any.
 fn further_steps(subject: &dyn Subject) -> Option<String> {
     let has_three = subject.replicas().contains(&3);
-    let has_locks = subject.native_server()?.features().has_locks;
+    let has_locks = subject.declared_platform().has_locks;
     let changes = [
         "reconfigure = { remove = 'r3' }",
         "expect = { voters = ['r1', 'r2'], within = '30s' }",
@@ -67,17 +68,17 @@ fn further_steps(subject: &dyn Subject) -> Option<String> {
     (!script.is_empty()).then_some(script)
 }
 
-/// Fails if the default engine is a server that does not work even without faults.
-pub(crate) fn check() -> Result<(), CommandError> {
-    let subject = catalog::all()
-        .next()
-        .and_then(|it| Some((it, it.native_server()?)));
+/// Fails if the engine is a server that does not work even without faults.
+pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
+    let server = invocation.engine.and_then(Subject::native_server);
     let file = embedded::files()
         .iter()
         .find(|(name, _)| *name == SERVER_TRIAL);
-    let (Some((subject, server)), Some((name, text))) = (subject, file) else {
+    let (Some((subject, server)), Some((name, text))) = (invocation.engine.zip(server), file)
+    else {
         return Ok(());
     };
+    let [(_, server_file), ..] = server.provenance();
     let observe = |text: &str| {
         let mut scenario = load::parse(name, text, &[], &names()).map_err(CommandError::harness)?;
         fit(&mut scenario, subject);
@@ -97,7 +98,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
                 .map(|message| ((record.verdict, is_wrong_result), message));
         });
         server.take_error().map_or(Ok((trial, failure)), |error| {
-            Err(crate::server_file::unusable(error))
+            Err(crate::server_file::unusable(server_file.as_ref(), error))
         })
     };
     let (mut trial, failure) = observe(text)?;

@@ -10,8 +10,8 @@ use synod_reports::fingerprint::untagged;
 use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
 use synod_sweep::atomic_file::write_atomically;
+use synod_sweep::internal::Invocation;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::resource_usage::cpu_time_of_runs;
 use synod_sweep::shrink::edits::entry_count;
 use synod_sweep::shrink::search::{Shrunk, shrink};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
@@ -75,12 +75,16 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
-    try_run(arguments, global).unwrap_or_else(|error| error.report())
+pub(crate) fn run(invocation: &Invocation, arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
+    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }
 
-fn try_run(arguments: &ShrinkArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
-    let began = cpu_time_of_runs();
+fn try_run(
+    invocation: &Invocation,
+    arguments: &ShrinkArgs,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
+    let began = invocation.cpu_time_of_runs();
     let mut guard = OutputGuard::new(arguments.which.input_files(&arguments.run));
     if let Some(out) = &arguments.out {
         guard.file_with_parents("--out", out)?;
@@ -133,7 +137,7 @@ fn try_run(arguments: &ShrinkArgs, global: &GlobalOptions) -> Result<u8, Command
     bar.finish_and_clear();
     let shrunk = shrunk.map_err(CommandError::harness)?;
     write_file(&out, &shrunk.file).map_err(CommandError::unwritten(&out))?;
-    let spent = cpu_time_of_runs().zip(began);
+    let spent = invocation.cpu_time_of_runs().zip(began);
     let seconds = spent.map_or(0.0, |(now, then)| now.saturating_sub(then).as_secs_f64());
     match arguments.format {
         Format::Human => print(&text(&plan, &shrunk, seconds)),
@@ -239,8 +243,10 @@ mod tests {
     fn status(words: &[&str]) -> u8 {
         let cli = Cli::try_parse_from(words).expect("the arguments are valid");
         match cli.command {
-            Command::Shrink(arguments) => run(&arguments, &cli.global),
-            Command::Replay(arguments) => crate::replay::run(&arguments, &cli.global),
+            Command::Shrink(arguments) => run(&Invocation::of_catalog(), &arguments, &cli.global),
+            Command::Replay(arguments) => {
+                crate::replay::run(&Invocation::of_catalog(), &arguments, &cli.global)
+            }
             other => panic!("{other:?}"),
         }
     }

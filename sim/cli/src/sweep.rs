@@ -24,6 +24,7 @@ use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
+use synod_sweep::internal::Invocation;
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -212,10 +213,10 @@ const RESULTS_ROOT: &str = "target/synod";
 
 /// Runs `synod sweep` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
+pub(crate) fn run(invocation: &Invocation, arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
     let prepared = match &arguments.resume {
         Some(path) => resume(path),
-        None => begin(arguments),
+        None => begin(invocation, arguments),
     };
     let status = prepared.and_then(|prepared| sweep(arguments, global, prepared));
     status.unwrap_or_else(|error| error.report())
@@ -235,7 +236,7 @@ struct PreparedSweep {
     expired: Vec<String>,
 }
 
-fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
+fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
     let profile = arguments.profile;
     let resolve_latest = |given: &String| {
         retention::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
@@ -245,7 +246,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
     let scenarios = load_and_warn(&settings)?;
     if settings.scenarios.is_empty() && settings.subject.is_none() {
-        crate::server_trial::check()?;
+        crate::server_trial::check(invocation)?;
     }
     let seeds = match arguments.seeds {
         Some(given) => given.resolve(entropy()),

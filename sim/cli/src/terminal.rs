@@ -10,7 +10,7 @@ use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::trace::log_capture::LogCapture;
 use synod_reports::internal::command;
 use synod_sweep::github_log::escape_workflow_commands;
-use synod_sweep::internal::{engine_of_reproducers, recorded_program};
+use synod_sweep::internal::{Invocation, engine_of_reproducers, recorded_program};
 use synod_sweep::pool::HarnessError;
 use synod_sweep::scenario_source::SourceError;
 use tracing_subscriber::filter::filter_fn;
@@ -240,11 +240,11 @@ pub(crate) fn progress_line(global: &GlobalOptions, line: &str) {
 /// resolves to it through `PATH`, and otherwise the program's path.
 #[must_use]
 pub fn own_command() -> String {
-    with_engine(program_invocation())
+    with_engine(&Invocation::of_catalog(), own_program())
 }
 
-fn with_engine(program: String) -> String {
-    let exec = crate::exec::arguments().into_iter();
+fn with_engine(invocation: &Invocation, program: String) -> String {
+    let exec = crate::exec::arguments(invocation).into_iter();
     exec.fold(program, |line, word| {
         format!("{line} {}", shell_quote(&word))
     })
@@ -252,10 +252,10 @@ fn with_engine(program: String) -> String {
 
 /// Makes the commands in reports test this process's engine, unless that is built in. `is_harness`
 /// says whether the engine is linked into this program.
-pub(crate) fn install_command(is_harness: bool) {
+pub(crate) fn install_command(invocation: &Invocation, is_harness: bool) {
     let program = match is_harness {
-        true => own_command(),
-        false => with_engine(command::BUILT_IN.to_owned()),
+        true => with_engine(invocation, own_program()),
+        false => with_engine(invocation, command::BUILT_IN.to_owned()),
     };
     if program != command::BUILT_IN {
         let folder = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
@@ -279,7 +279,7 @@ pub(crate) fn program_of_sweep(folder: &Path) -> Option<String> {
     })
 }
 
-fn program_invocation() -> String {
+fn own_program() -> String {
     let Ok(program) = std::env::current_exe() else {
         return "synod".to_owned();
     };
@@ -289,10 +289,10 @@ fn program_invocation() -> String {
             .find(|candidate| candidate.is_file())
     });
     let folder = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
-    invocation_for(&program, &folder, on_path.as_deref())
+    program_for(&program, &folder, on_path.as_deref())
 }
 
-fn invocation_for(program: &Path, folder: &Path, on_path: Option<&Path>) -> String {
+fn program_for(program: &Path, folder: &Path, on_path: Option<&Path>) -> String {
     let profile = program
         .parent()
         .and_then(Path::file_name)
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn invocation_starts_the_same_program() {
+    fn own_command_starts_the_same_program() {
         let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let (root, elsewhere) = (temp.path().join("root"), temp.path().join("bin"));
         for folder in [
@@ -364,7 +364,7 @@ mod tests {
             std::fs::write(folder.join("synod"), "").expect("the file is writable");
         }
         std::fs::write(root.join("Cargo.toml"), "").expect("the file is writable");
-        let of = |program: &Path, found: Option<&Path>| invocation_for(program, &root, found);
+        let of = |program: &Path, found: Option<&Path>| program_for(program, &root, found);
         assert_eq!(
             of(&root.join("target/release/synod"), None),
             "cargo run --release --"

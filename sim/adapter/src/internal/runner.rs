@@ -4,7 +4,7 @@ use std::any::Any;
 use std::cell::Cell;
 use std::time::Duration;
 
-use crate::{FileName, Subject, catalog};
+use crate::FileName;
 
 /// Runs the replicas of `--exec` or `--server`.
 pub trait Runner {
@@ -48,24 +48,6 @@ pub trait Runner {
 
     /// Ends the processes that wait for another run.
     fn stop_idle_processes(&self) {}
-}
-
-fn default_engine() -> Option<&'static dyn Subject> {
-    catalog::find(catalog::default_subject())
-}
-
-/// Returns the runner of the default engine, if it has one.
-#[must_use]
-pub fn default_runner() -> Option<Box<dyn Runner>> {
-    default_engine()?.runner()
-}
-
-/// Returns the platform of the default engine.
-#[must_use]
-pub fn default_platform() -> super::Platform {
-    default_engine()
-        .map(Subject::declared_platform)
-        .unwrap_or_default()
 }
 
 thread_local! {

@@ -7,6 +7,8 @@ use synod_sweep::result_folder::{HTML_REPORT_FILE, SHRUNK_FILE, SHRUNK_REPORT_FI
 use synod_sweep::settings::CheckScope;
 
 use super::*;
+use crate::released::cli::replay;
+use crate::released::cli::sweep::run;
 use crate::{Cli, Command};
 
 #[test]
@@ -178,7 +180,7 @@ fn sweep_shrinks_failures_unless_disabled() {
             Cli {
                 command: Command::Replay(arguments),
                 global,
-            } => crate::replay::run(&arguments, &global),
+            } => replay::run(&arguments, &global),
             other => panic!("{other:?}"),
         }
     };
