@@ -1,24 +1,41 @@
-//! A run asks its own engine, because `--subject` or a reproducer may select another than the default.
+//! Only an entry point takes the default engine from the catalog. Other code is given an `Invocation`
+//! or the engine of its run, because `--subject` or a reproducer may select another than the default.
 
 use super::source::{Source, is_ident};
 
-const CRATES_OF_A_RUN: [&str; 3] = ["sim/scenario/", "sim/check/", "sim/core/"];
-const NAMES: [&str; 2] = ["default_runner", "default_platform"];
+const CRATES: [&str; 5] = [
+    "sim/scenario/",
+    "sim/check/",
+    "sim/core/",
+    "sim/sweep/",
+    "sim/cli/",
+];
+const NAMES: [&str; 2] = ["of_catalog", "of_default_engine"];
+/// The files in which a function that is not `pub` serves released items that are told no engine.
+const EXEMPT: [&str; 3] = [
+    "sim/cli/src/failure_summary.rs",
+    "sim/core/src/world/disk/report.rs",
+    "sim/sweep/src/scenario_source.rs",
+];
 
-/// Reports each use of the default engine's runner or platform in those crates.
+/// Reports each use of the default engine in those crates, unless it is in a `pub fn`.
 pub fn check(source: &Source) -> Vec<String> {
-    let is_in = |folder: &&str| source.path.starts_with(folder);
-    if !CRATES_OF_A_RUN.iter().any(is_in) {
+    let is_in = |prefix: &&str| source.path.starts_with(prefix);
+    if !CRATES.iter().any(is_in) || EXEMPT.iter().any(is_in) {
         return Vec::new();
     }
-    let tokens = source.tokens.iter();
-    tokens
-        .filter(|token| NAMES.iter().any(|name| is_ident(token, name)))
-        .map(|token| {
-            let place = source.locate(token);
-            format!("{place}: this asks the default engine; use the `Subject` of the run")
-        })
-        .collect()
+    let (mut problems, mut is_public) = (Vec::new(), false);
+    for pair in source.tokens.windows(2) {
+        if is_ident(&pair[1], "fn") {
+            is_public = is_ident(&pair[0], "pub");
+        } else if !is_public && NAMES.iter().any(|name| is_ident(&pair[1], name)) {
+            let place = source.locate(&pair[1]);
+            problems.push(format!(
+                "{place}: this asks the default engine; take an `Invocation` or the run's `Subject`"
+            ));
+        }
+    }
+    problems
 }
 
 #[cfg(test)]
@@ -26,10 +43,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_code_outside_a_run_may_ask_the_default_engine() {
+    fn only_a_public_function_may_ask_the_default_engine() {
         let count = |path, text| check(&Source::parse(path, text).unwrap()).len();
-        let text = "fn f() { default_runner(); default_platform(); subject.runner(); }";
-        assert_eq!(count("sim/core/src/a.rs", text), 2);
-        assert_eq!(count("sim/cli/src/a.rs", text), 0);
+        let text = "pub fn f() { of_catalog() } pub(crate) fn g() { of_catalog() }";
+        assert_eq!(count("sim/cli/src/a.rs", text), 1);
+        assert_eq!(count("xtask/src/a.rs", text), 0);
     }
 }
