@@ -5,11 +5,13 @@
 
 use synod_forward::{forward, modules};
 use synod_linearizability::history::operation::Return;
-use synod_port::files::{DiskError, DiskOk};
+use synod_port::files::{DiskError, DiskOk, FileName};
 
+use crate::internal::Runner;
 use crate::kit::host::SendPolicy;
 use crate::kit::reply_cache::DedupStatus;
 use crate::process::BugInfo;
+use crate::server::NativeServer;
 
 modules! {
     mod ids => crate::ids::{Client, Endpoint, FaultNumber, Node};
@@ -111,4 +113,31 @@ forward! {
 impl crate::ids::FaultNumber {
     #[doc(hidden)]
     pub const MAX_OF_STEPS: Self = Self::MAX_SCRIPTED;
+}
+
+/// The runner of an engine that overrides only `Subject::native_server`.
+impl Runner for &dyn NativeServer {
+    fn option(&self) -> &'static str {
+        "--server"
+    }
+
+    fn provenance(&self) -> Vec<(&'static str, &str)> {
+        NativeServer::provenance(*self).into()
+    }
+
+    fn identity(&self) -> u64 {
+        NativeServer::identity(*self)
+    }
+
+    fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {
+        self.first_differing_call(run)
+    }
+
+    fn real_name(&self, name: FileName) -> Option<String> {
+        NativeServer::real_name(*self, name)
+    }
+
+    fn take_error(&self) -> Option<String> {
+        NativeServer::take_error(*self)
+    }
 }

@@ -1,7 +1,7 @@
 //! What the simulator needs to know about an unmodified server, beyond its [`Subject`].
 
 use crate::ids::FaultNumber;
-use crate::internal::{OperatorFeedback, Platform, Runner};
+use crate::internal::{OperatorFeedback, Platform};
 use crate::process::Subject;
 use crate::time::Instant;
 use crate::{FileName, Node, Span, catalog};
@@ -49,32 +49,6 @@ pub trait NativeServer: Sync {
 
     /// Calls `run` twice, and describes the first system call that differs, if there is one.
     fn first_differing_call(&self, run: &mut dyn FnMut()) -> Option<String>;
-}
-
-impl Runner for &dyn NativeServer {
-    fn option(&self) -> &'static str {
-        "--server"
-    }
-
-    fn provenance(&self) -> Vec<(&'static str, &str)> {
-        NativeServer::provenance(*self).into()
-    }
-
-    fn identity(&self) -> u64 {
-        NativeServer::identity(*self)
-    }
-
-    fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {
-        self.first_differing_call(run)
-    }
-
-    fn real_name(&self, name: FileName) -> Option<String> {
-        NativeServer::real_name(*self, name)
-    }
-
-    fn take_error(&self) -> Option<String> {
-        NativeServer::take_error(*self)
-    }
 }
 
 impl From<Features> for Platform {

@@ -3,6 +3,8 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+pub(crate) mod wrappers;
+
 use std::io;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::invocation::Invocation;
+pub use crate::released::wrappers::cpu_time_of_runs;
 
 /// Returns the user and system time of this process and of all children that it has waited for.
 #[must_use]
@@ -39,13 +39,6 @@ pub fn own_cpu_time() -> Option<Duration> {
     }
     #[cfg(not(unix))]
     None
-}
-
-/// Returns the CPU time of this process and of the replicas that it has run as children. Call this
-/// between runs.
-#[must_use]
-pub fn cpu_time_of_runs() -> Option<Duration> {
-    Invocation::of_catalog().cpu_time_of_runs()
 }
 
 /// Returns the CPU time so far of the process with this id. Linux only.

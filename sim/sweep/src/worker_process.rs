@@ -81,25 +81,6 @@ impl LossReason {
 impl WorkerProcess {
     /// Starts a worker and sends it the settings. Set `after_death` if its first job killed the
     /// previous worker; see [`LOG_STEPS_ENV`].
-    ///
-    /// # Errors
-    /// Fails if the program cannot be started.
-    pub fn start(
-        program: &PathBuf,
-        arguments: &[String],
-        settings: &Settings,
-        after_death: bool,
-    ) -> std::io::Result<Self> {
-        Self::start_for(
-            program,
-            arguments,
-            settings,
-            &Invocation::of_catalog(),
-            after_death,
-        )
-    }
-
-    /// As [`Self::start`], for the jobs of `invocation`.
     pub(crate) fn start_for(
         program: &PathBuf,
         arguments: &[String],
