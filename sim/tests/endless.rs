@@ -7,6 +7,7 @@
 use std::io::Write;
 use std::process::{Command, ExitCode, Stdio};
 
+use synod_adapter::internal::test_methods;
 use synod_builtin::abd::Abd;
 use synod_sim::prelude::*;
 
@@ -20,6 +21,8 @@ struct EndlessProcess {
 }
 
 impl Process for EndlessProcess {
+    test_methods!(self.inner => deadline, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if matches!(input, Input::Boot { .. }) {
             println!("fail \"it boots\"");
@@ -41,41 +44,17 @@ impl Process for EndlessProcess {
         }
         self.inner.step(now, input, out);
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.inner.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self {
-            inner: self.inner.fork()?,
-            steps_left: self.steps_left,
-        }))
-    }
 }
 
 impl Subject for Endless {
-    fn name(&self) -> &'static str {
-        "endless"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Abd.format(setup, node)
-    }
+    test_methods!(Abd => format, dialect);
+    test_methods! { name = "endless", has_leader = false }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(EndlessProcess {
             inner: Abd.make(setup, node),
             steps_left: (node == Node(1) && setup.replicas == 3).then_some(20),
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Abd.dialect()
-    }
-
-    fn has_leader(&self) -> bool {
-        false
     }
 }
 

@@ -6,6 +6,7 @@ mod observation;
 mod platform;
 mod random_stream;
 mod runner;
+mod test_methods;
 
 use std::net::TcpStream;
 use std::ops::Range;
@@ -18,6 +19,7 @@ pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, tem
 pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
 pub use self::random_stream::RandomStream;
 pub use self::runner::{Runner, allow_step_reuse, may_reuse_steps};
+pub use crate::__test_methods as test_methods;
 use crate::Node;
 
 /// The part of a disk operation that [`DiskOp`] cannot express.

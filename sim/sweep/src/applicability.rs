@@ -250,11 +250,11 @@ fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, 
 
 #[cfg(test)]
 mod tests {
-    use synod_port::files::FileName;
+    use synod_adapter::internal::test_methods;
 
     use super::*;
     use synod_adapter::ids::Node;
-    use synod_adapter::process::{ClientCodec, Process, Setup};
+    use synod_adapter::process::Setup;
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
@@ -354,21 +354,9 @@ mod tests {
     fn unsupported_cluster_sizes_and_quorums_make_a_scenario_inapplicable() {
         struct Pairs;
         impl Subject for Pairs {
-            fn name(&self) -> &'static str {
-                "pairs"
-            }
-            fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-                Abd.format(setup, node)
-            }
-            fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-                Abd.make(setup, node)
-            }
-            fn dialect(&self) -> &'static dyn ClientCodec {
-                Abd.dialect()
-            }
-            fn replicas(&self) -> std::ops::RangeInclusive<u8> {
-                2..=4
-            }
+            test_methods!(Abd => format, make, dialect);
+            test_methods! { name = "pairs", replicas = 2..=4 }
+
             fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
                 vec![(0..setup.replicas).map(Node).collect()]
             }

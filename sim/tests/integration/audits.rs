@@ -1,6 +1,7 @@
 //! The event log of a failing audit includes the audit's fork. A stall or panic during an audit
 //! does not hide a lost write.
 
+use synod_adapter::internal::test_methods;
 use synod_adapter::process::ProbeLevel;
 use synod_builtin::paxos::Synod;
 use synod_check::checkers::filter::CheckFilter;
@@ -180,13 +181,8 @@ impl ClientCodec for WithoutLogPositions {
 }
 
 impl Subject for Defective {
-    fn name(&self) -> &'static str {
-        "defective"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, reader);
+    test_methods! { name = "defective", dialect = &WithoutLogPositions }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(DefectiveProcess {
@@ -197,10 +193,6 @@ impl Subject for Defective {
         })
     }
 
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        &WithoutLogPositions
-    }
-
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
         let false_quorum = matches!(self, Self::FalseQuorum).then(|| vec![Node(0)]);
         false_quorum
@@ -208,13 +200,12 @@ impl Subject for Defective {
             .chain(Synod.quorums(setup))
             .collect()
     }
-
-    fn reader(&self) -> Option<&'static dyn Reader> {
-        Synod.reader()
-    }
 }
 
 impl Process for DefectiveProcess {
+    test_methods!(self.inner => deadline);
+    test_methods! { fork = None }
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let is_progress_key = |bytes: &[u8]| bytes.windows(8).any(|word| word == b"progress");
         match (&input, self.defect) {
@@ -234,14 +225,6 @@ impl Process for DefectiveProcess {
             _ => {}
         }
         self.inner.step(now, input, out);
-    }
-
-    fn deadline(&self) -> Option<u64> {
-        self.inner.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        None
     }
 }
 

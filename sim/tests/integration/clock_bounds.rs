@@ -2,12 +2,12 @@
 
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_core::known_names::names;
 use synod_core::ping::Ping;
-use synod_port::files::FileName;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::library::Library;
 use synod_scenario::plan::samples;
@@ -19,21 +19,8 @@ use toml::Spanned;
 struct AssumesClocks(Clocks);
 
 impl Subject for AssumesClocks {
-    fn name(&self) -> &'static str {
-        "assumes-clocks"
-    }
-
-    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        Vec::new()
-    }
-
-    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Ping.make(setup, node)
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Ping.dialect()
-    }
+    test_methods!(Ping => make, dialect);
+    test_methods! { name = "assumes-clocks", format = Vec::new() }
 
     fn clocks(&self) -> Clocks {
         self.0

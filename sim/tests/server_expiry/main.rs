@@ -9,7 +9,8 @@ mod replica;
 use std::sync::atomic::Ordering::Relaxed;
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Process, Setup, Subject};
 use synod_builtin::paxos::Synod;
 use synod_engine::config::Config;
 use synod_engine::ids::{ClusterId, NodeId};
@@ -31,12 +32,11 @@ fn config(setup: &Setup, node: Node) -> Config {
 }
 
 impl Subject for Server {
+    test_methods!(Synod => files, dialect, leads);
+    test_methods! { campaigns_when_asked = true }
+
     fn name(&self) -> &'static str {
         self.0
-    }
-
-    fn files(&self) -> &'static [&'static str] {
-        Synod.files()
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
@@ -45,18 +45,6 @@ impl Subject for Server {
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Replica::new(config(setup, node), self.1))
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        true
-    }
-
-    fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Synod.leads(from, bytes)
     }
 }
 

@@ -1,12 +1,10 @@
 //! Tests of whole runs that need private items. The others are in `tests/runs`.
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Client;
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
+use synod_adapter::process::{Input, Now, Output, Process};
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
-use synod_port::files::FileName;
 
 use self::broken_engine::{Broken, Defect};
 use super::*;

@@ -3,13 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::kit::durable_blob::DurableBlob;
 use synod_adapter::kit::frame::strip_checksum;
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
+use synod_adapter::process::{Input, Now, Output, Process};
 use synod_builtin::abd::Abd;
-use synod_port::files::{DiskOk, FileName};
+use synod_port::files::DiskOk;
 use synod_scenario::fault::{
     CrashTiming, Fault, FaultBudget, ReplicaTarget, SectorSelection, UnsyncedSurvival,
 };
@@ -25,6 +24,8 @@ struct Forgetful;
 struct ForgetfulProcess(Box<dyn Process>);
 
 impl Process for ForgetfulProcess {
+    test_methods!(self.0 => deadline, facts, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let input = match input {
             Input::Disk {
@@ -38,43 +39,14 @@ impl Process for ForgetfulProcess {
         };
         self.0.step(now, input, out);
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.0.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self(self.0.fork()?)))
-    }
-
-    fn facts(&mut self, facts: &mut Vec<Fact>) {
-        self.0.facts(facts);
-    }
 }
 
 impl Subject for Forgetful {
-    fn name(&self) -> &'static str {
-        "forgetful"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Abd.format(setup, node)
-    }
+    test_methods!(Abd => format, dialect, has_leader, tells_facts);
+    test_methods! { name = "forgetful" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(ForgetfulProcess(Abd.make(setup, node)))
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Abd.dialect()
-    }
-
-    fn has_leader(&self) -> bool {
-        Abd.has_leader()
-    }
-
-    fn tells_facts(&self) -> FactLevel {
-        Abd.tells_facts()
     }
 }
 

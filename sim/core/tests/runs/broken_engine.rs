@@ -1,5 +1,7 @@
 //! An engine with a selectable defect, for testing how a run reports it.
 
+use synod_adapter::internal::test_methods;
+
 use super::*;
 
 /// The primary-copy engine, with a defect that starts at the time `after`.
@@ -94,8 +96,6 @@ impl Process for BrokenProcess {
         }))
     }
 
-    fn facts(&mut self, _: &mut Vec<Fact>) {}
-
     fn bug(&self) -> (u64, u64) {
         assert!(
             !matches!(self.defect, Defect::Poisoned),
@@ -112,13 +112,8 @@ impl Drop for BrokenProcess {
 }
 
 impl Subject for Broken {
-    fn name(&self) -> &'static str {
-        "broken"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        PrimaryCopy.format(setup, node)
-    }
+    test_methods!(PrimaryCopy => format, dialect);
+    test_methods! { name = "broken" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(BrokenProcess {
@@ -127,9 +122,5 @@ impl Subject for Broken {
             defect: self.defect,
             begins_late: false,
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        PrimaryCopy.dialect()
     }
 }

@@ -1,11 +1,9 @@
 //! Tests which replicas must catch up when the leader is outside the core and reaches only one core
 //! replica.
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, FactLevel, Input, Now, Output, Process, Reader};
+use synod_adapter::process::{Input, Now, Output, Process};
 use synod_builtin::paxos::Synod;
-use synod_port::files::FileName;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
@@ -48,6 +46,8 @@ struct IgnoresCatchUp {
 struct Replica(Box<dyn Process>);
 
 impl Process for Replica {
+    test_methods!(self.0 => deadline, facts, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let kind = |bytes| Synod.reader().and_then(|reader| reader.kind_of(bytes));
         match input {
@@ -55,55 +55,18 @@ impl Process for Replica {
             input => self.0.step(now, input, out),
         }
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.0.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self(self.0.fork()?)))
-    }
-
-    fn facts(&mut self, into: &mut Vec<Fact>) {
-        self.0.facts(into);
-    }
 }
 
 impl Subject for IgnoresCatchUp {
-    fn name(&self) -> &'static str {
-        "incurious"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, dialect, tells_facts, reader);
+    test_methods! { name = "incurious", quorums = Vec::new(), campaigns_when_asked = true }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Replica(Synod.make(setup, node)))
     }
 
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn quorums(&self, _: &Setup) -> Vec<Vec<Node>> {
-        Vec::new()
-    }
-
     fn catches_up_from_peers(&self) -> bool {
         self.from_peers
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        true
-    }
-
-    fn tells_facts(&self) -> FactLevel {
-        Synod.tells_facts()
-    }
-
-    fn reader(&self) -> Option<&'static dyn Reader> {
-        Synod.reader()
     }
 }
 

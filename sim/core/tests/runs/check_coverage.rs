@@ -3,8 +3,7 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{
-    Acknowledgement, Claim, ClientCodec, ClientReply, Input, MessageInfo, Now, Output, Process,
-    Reader, Session,
+    Acknowledgement, Claim, ClientCodec, ClientReply, MessageInfo, Process, Reader, Session,
 };
 use synod_adapter::time::Span;
 use synod_builtin::abd::Abd;
@@ -43,17 +42,7 @@ static OPAQUE_FILES: Adapter = Adapter::OpaqueFiles;
 struct AdapterProcess(Box<dyn Process>, Adapter);
 
 impl Process for AdapterProcess {
-    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        self.0.step(now, input, out);
-    }
-
-    fn deadline(&self) -> Option<u64> {
-        self.0.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self(self.0.fork()?, self.1)))
-    }
+    test_methods!(self.0 => step, deadline, fork);
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
         self.0.facts(into);
@@ -76,13 +65,8 @@ impl Process for AdapterProcess {
 }
 
 impl Subject for Adapter {
-    fn name(&self) -> &'static str {
-        "port"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, leads);
+    test_methods! { name = "port", tells_facts = FactLevel::All }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(AdapterProcess(Synod.make(setup, node), *self))
@@ -102,14 +86,6 @@ impl Subject for Adapter {
             Self::OpaqueFiles => Some(&NoMedia),
             _ => Synod.reader(),
         }
-    }
-
-    fn leads(&self, node: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Synod.leads(node, bytes)
-    }
-
-    fn tells_facts(&self) -> FactLevel {
-        FactLevel::All
     }
 }
 

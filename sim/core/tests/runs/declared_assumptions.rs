@@ -1,10 +1,9 @@
 //! Tests that a run respects the quorums and the timeout multiplier that an engine declares.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, Process};
+use synod_adapter::process::Process;
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
-use synod_port::files::FileName;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 
 use super::*;
@@ -18,23 +17,14 @@ struct Declared {
 }
 
 impl Subject for Declared {
-    fn name(&self) -> &'static str {
-        "declared"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, dialect);
+    test_methods! { name = "declared" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         let mut setup = setup.clone();
         let (least, most) = setup.knobs.election_timeout;
         setup.knobs.election_timeout = (Span(least.0 * self.slower), Span(most.0 * self.slower));
         Synod.make(&setup, node)
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {

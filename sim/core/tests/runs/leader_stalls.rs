@@ -15,6 +15,9 @@ struct Replica {
 }
 
 impl Process for Replica {
+    test_methods!(self.engine => deadline);
+    test_methods! { fork = None }
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if matches!(input, Input::Message { from: Node(2), .. }) {
             self.heard = now.mono;
@@ -27,24 +30,11 @@ impl Process for Replica {
                 .extend(out.extract_if(.., |it| matches!(it, Output::Reply { .. })));
         }
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.engine.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        None
-    }
 }
 
 impl Subject for WaitsForR3 {
-    fn name(&self) -> &'static str {
-        "waits"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, dialect, leads);
+    test_methods! { name = "waits" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Replica {
@@ -54,19 +44,11 @@ impl Subject for WaitsForR3 {
         })
     }
 
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
     fn capabilities(&self) -> Capabilities {
         let mut it = Capabilities::default();
         it.campaigns_when_asked = true;
         it.max_stall_heartbeats = self.0;
         it
-    }
-
-    fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Synod.leads(from, bytes)
     }
 }
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, Process};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
@@ -15,7 +15,6 @@ use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::FinalCheck;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
-use synod_port::files::FileName;
 use synod_scenario::fault::{
     CrashTiming, Fault, FaultBudget, NonCoreFault, Partition, PartitionShape, ReplicaTarget,
     SectorSelection, Side,

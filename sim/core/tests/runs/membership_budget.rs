@@ -1,8 +1,5 @@
 //! Tests of the heal, the fault budget and the audits while the membership changes.
 
-use std::ops::RangeInclusive;
-
-use synod_adapter::membership::Deployment;
 use synod_scenario::load::parse;
 
 use super::*;
@@ -220,56 +217,10 @@ fn digest_depends_neither_on_the_probe_level_nor_on_the_checks() {
 struct Opaque;
 
 impl Subject for Opaque {
-    fn name(&self) -> &'static str {
-        "opaque"
+    test_methods! {
+        Synod => format, format_founder, format_new_member, make, make_deployed, dialect, versions
     }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
-
-    fn format_founder(
-        &self,
-        setup: &Setup,
-        node: Node,
-        deployment: &Deployment,
-    ) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format_founder(setup, node, deployment)
-    }
-
-    fn format_new_member(
-        &self,
-        setup: &Setup,
-        node: Node,
-        deployment: &Deployment,
-    ) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format_new_member(setup, node, deployment)
-    }
-
-    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Synod.make(setup, node)
-    }
-
-    fn make_deployed(
-        &self,
-        setup: &Setup,
-        node: Node,
-        deployment: &Deployment,
-    ) -> Box<dyn Process> {
-        Synod.make_deployed(setup, node, deployment)
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn reconfigures(&self) -> bool {
-        true
-    }
-
-    fn versions(&self) -> RangeInclusive<u32> {
-        Synod.versions()
-    }
+    test_methods! { name = "opaque", reconfigures = true }
 }
 
 #[test]

@@ -1,9 +1,6 @@
 //! Tests which halts of a removed replica with old software are excused.
 
-use std::ops::RangeInclusive;
-
-use synod_adapter::membership::{CommandResult, Deployment, MemberStatus, VersionedFeature};
-use synod_adapter::process::Reader;
+use synod_adapter::membership::Deployment;
 
 use super::*;
 
@@ -13,6 +10,8 @@ struct Halting(Option<bool>);
 struct HaltingProcess(Option<bool>, Box<dyn Process>);
 
 impl Process for HaltingProcess {
+    test_methods!(self.1 => membership, command_result, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if now.mono < 4_000_000_000 {
             return self.1.step(now, input, out);
@@ -27,44 +26,16 @@ impl Process for HaltingProcess {
         Some(self.1.deadline().unwrap_or(u64::MAX).min(4_000_000_000))
     }
 
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self(self.0, self.1.fork()?)))
-    }
-
-    fn membership(&self) -> Option<MemberStatus> {
-        self.1.membership()
-    }
-
-    fn command_result(&self) -> Option<CommandResult> {
-        self.1.command_result()
-    }
-
     fn has_halted_for_version(&self) -> Option<bool> {
         self.0
     }
 }
 
 impl Subject for Halting {
-    fn name(&self) -> &'static str {
-        "halting"
+    test_methods! {
+        Synod => format, format_founder, make, versions, first_version_with, dialect, reader
     }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
-
-    fn format_founder(
-        &self,
-        setup: &Setup,
-        node: Node,
-        deployment: &Deployment,
-    ) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format_founder(setup, node, deployment)
-    }
-
-    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Synod.make(setup, node)
-    }
+    test_methods! { name = "halting", reconfigures = true }
 
     fn make_deployed(
         &self,
@@ -78,26 +49,6 @@ impl Subject for Halting {
         } else {
             process
         }
-    }
-
-    fn versions(&self) -> RangeInclusive<u32> {
-        Synod.versions()
-    }
-
-    fn first_version_with(&self, feature: VersionedFeature) -> u32 {
-        Synod.first_version_with(feature)
-    }
-
-    fn reconfigures(&self) -> bool {
-        true
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn reader(&self) -> Option<&'static dyn Reader> {
-        Synod.reader()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests that a replica which stops taking part fails the run, unless lost data forces it to.
 
-use synod_adapter::process::{Claim, Reader};
+use synod_adapter::process::Claim;
 use synod_scenario::load::parse;
 
 use super::*;
@@ -16,6 +16,8 @@ enum Stuck {
 struct StuckProcess(Stuck, Box<dyn Process>);
 
 impl Process for StuckProcess {
+    test_methods!(self.1 => deadline, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let is_proposal = |bytes| {
             matches!(
@@ -33,24 +35,11 @@ impl Process for StuckProcess {
             (_, input) => self.1.step(now, input, out),
         }
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.1.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self(self.0, self.1.fork()?)))
-    }
 }
 
 impl Subject for Stuck {
-    fn name(&self) -> &'static str {
-        "stuck"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, dialect, reader);
+    test_methods! { name = "stuck", campaigns_when_asked = true }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         let process = Synod.make(setup, node);
@@ -59,18 +48,6 @@ impl Subject for Stuck {
         } else {
             process
         }
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn campaigns_when_asked(&self) -> bool {
-        true
-    }
-
-    fn reader(&self) -> Option<&'static dyn Reader> {
-        Synod.reader()
     }
 }
 

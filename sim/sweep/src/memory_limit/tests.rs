@@ -5,13 +5,12 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
-use synod_port::files::FileName;
 use synod_reports::fingerprint::normalise;
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::samples;
@@ -45,13 +44,8 @@ static LEAKY_SUBJECTS: [(&str, LeakySubject); 4] = [
 ];
 
 impl Subject for LeakySubject {
-    fn name(&self) -> &'static str {
-        "leaky"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        PrimaryCopy.format(setup, node)
-    }
+    test_methods!(PrimaryCopy => format, dialect);
+    test_methods! { name = "leaky" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Replica {
@@ -59,10 +53,6 @@ impl Subject for LeakySubject {
             leak: self.0,
             leaked: Vec::new(),
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        PrimaryCopy.dialect()
     }
 }
 
@@ -79,6 +69,9 @@ impl Replica {
 }
 
 impl Process for Replica {
+    test_methods!(self.inner => deadline);
+    test_methods! { fork = None }
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         match self.leak {
             Leak::None => {}
@@ -91,16 +84,6 @@ impl Process for Replica {
         }
         self.inner.step(now, input, out);
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.inner.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        None
-    }
-
-    fn facts(&mut self, _: &mut Vec<Fact>) {}
 
     fn accounted_bytes(&self) -> u64 {
         let held = self.leaked.iter().map(|leaked| leaked.capacity() as u64);

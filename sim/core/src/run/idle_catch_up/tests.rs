@@ -1,10 +1,9 @@
 //! Tests of the idle period after the heal.
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, FactLevel, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::paxos::Synod;
-use synod_port::files::FileName;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
@@ -22,51 +21,25 @@ struct LazyProcess {
 }
 
 impl Process for LazyProcess {
+    test_methods!(self.engine => deadline, facts);
+    test_methods! { fork = None }
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         self.is_awake |= now.mono >= HEAL && matches!(input, Input::Request { .. });
         self.engine.step(now, input, out);
         out.retain(|it| self.is_awake || !matches!(it, Output::Send { to: Node(2), .. }));
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.engine.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        None
-    }
-
-    fn facts(&mut self, into: &mut Vec<Fact>) {
-        self.engine.facts(into);
-    }
 }
 
 impl Subject for Lazy {
-    fn name(&self) -> &'static str {
-        "lazy"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
+    test_methods!(Synod => format, dialect, tells_facts, leads);
+    test_methods! { name = "lazy" }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(LazyProcess {
             engine: Synod.make(setup, node),
             is_awake: false,
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
-
-    fn tells_facts(&self) -> FactLevel {
-        Synod.tells_facts()
-    }
-
-    fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Synod.leads(from, bytes)
     }
 }
 

@@ -1,12 +1,11 @@
 //! Tests of the recovery phase and the `recovery-time` check.
 
-use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, FactLevel, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{FactLevel, Input, Now, Output, Process, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_builtin::abd::Abd;
 use synod_builtin::paxos::Synod;
-use synod_port::files::FileName;
 use synod_reports::record::RunRecord;
 use synod_scenario::choices::Strategy;
 use synod_scenario::fault::{Fault, ReplicaTarget};
@@ -43,6 +42,8 @@ struct DeafProcess {
 }
 
 impl Process for DeafProcess {
+    test_methods!(self.abd => deadline, facts, fork);
+
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if matches!(input, Input::Request { .. }) && now.mono >= HEAL {
             let deaf = *self
@@ -54,30 +55,14 @@ impl Process for DeafProcess {
         }
         self.abd.step(now, input, out);
     }
-
-    fn deadline(&self) -> Option<u64> {
-        self.abd.deadline()
-    }
-
-    fn fork(&self) -> Option<Box<dyn Process>> {
-        Some(Box::new(Self {
-            abd: self.abd.fork()?,
-            ..*self
-        }))
-    }
-
-    fn facts(&mut self, into: &mut Vec<Fact>) {
-        self.abd.facts(into);
-    }
 }
 
 impl Subject for Deaf {
+    test_methods!(Abd => format, dialect);
+    test_methods! { has_leader = false, tells_facts = FactLevel::Nothing }
+
     fn name(&self) -> &'static str {
         self.name
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Abd.format(setup, node)
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
@@ -86,18 +71,6 @@ impl Subject for Deaf {
             always: self.always,
             deaf: None,
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Abd.dialect()
-    }
-
-    fn has_leader(&self) -> bool {
-        false
-    }
-
-    fn tells_facts(&self) -> FactLevel {
-        FactLevel::Nothing
     }
 }
 

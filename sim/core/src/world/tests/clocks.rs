@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use synod_adapter::assumptions::Clocks;
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
-use synod_port::files::FileName;
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_scenario::plan::Clock;
 
 use super::*;
@@ -110,13 +110,7 @@ impl Process for LeaseProcess {
 struct LeaseSubject(Clocks);
 
 impl Subject for LeaseSubject {
-    fn name(&self) -> &'static str {
-        "lenders"
-    }
-
-    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        Vec::new()
-    }
+    test_methods! { name = "lenders", format = Vec::new(), dialect = &NullCodec }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(LeaseProcess {
@@ -127,10 +121,6 @@ impl Subject for LeaseSubject {
             next: 0,
             granted: Vec::new(),
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        &NullCodec
     }
 
     fn clocks(&self) -> Clocks {

@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 
 use synod_adapter::assumptions::Disks;
-use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use super::*;
@@ -114,9 +115,7 @@ impl Process for Counter {
 struct CounterSubject;
 
 impl Subject for CounterSubject {
-    fn name(&self) -> &'static str {
-        "counters"
-    }
+    test_methods! { name = "counters", dialect = &NullCodec }
 
     fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
         let page = (page(), vec![0; PAGE as usize]);
@@ -125,10 +124,6 @@ impl Subject for CounterSubject {
 
     fn make(&self, _: &Setup, _: Node) -> Box<dyn Process> {
         Box::new(Counter::default())
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        &NullCodec
     }
 
     fn disks(&self) -> Disks {

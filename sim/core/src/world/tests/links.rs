@@ -7,13 +7,11 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use synod_adapter::assumptions::Links;
 use synod_adapter::ids::{Endpoint, FaultNumber, Node};
-use synod_adapter::process::{
-    ClientCodec, Input, Now, Output, ProbeLevel, Process, Setup, Subject,
-};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, ProbeLevel, Process, Setup, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
-use synod_port::files::FileName;
 use synod_scenario::choices::SeededSource;
 use synod_scenario::fault::{
     CrashTiming, Fault, MessageFault, MessageFilter, PartitionShape, ReleaseEvent, ReplicaTarget,
@@ -162,13 +160,7 @@ impl Process for Counter {
 struct CounterSubject(Links);
 
 impl Subject for CounterSubject {
-    fn name(&self) -> &'static str {
-        "counters"
-    }
-
-    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        Vec::new()
-    }
+    test_methods! { name = "counters", format = Vec::new(), dialect = &NullCodec }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Counter {
@@ -180,10 +172,6 @@ impl Subject for CounterSubject {
             open: BTreeMap::new(),
             highest: BTreeMap::new(),
         })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        &NullCodec
     }
 
     fn links(&self) -> Links {

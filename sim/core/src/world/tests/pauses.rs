@@ -2,10 +2,8 @@
 
 use std::sync::Arc;
 
-use synod_adapter::process::{
-    ClientCodec, Input, Now, Output, ProbeLevel, Process, Setup, Subject,
-};
-use synod_port::files::FileName;
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::{Input, Now, Output, ProbeLevel, Process, Setup, Subject};
 use synod_scenario::choices::{DecisionSource, SeededSource, StreamKey};
 
 use super::*;
@@ -56,20 +54,10 @@ impl Process for Broadcaster {
 struct BroadcastSubject;
 
 impl Subject for BroadcastSubject {
-    fn name(&self) -> &'static str {
-        "broadcasters"
-    }
-
-    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        Vec::new()
-    }
+    test_methods! { name = "broadcasters", format = Vec::new(), dialect = &NullCodec }
 
     fn make(&self, _: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Broadcaster { node, deadline: 0 })
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        &NullCodec
     }
 }
 

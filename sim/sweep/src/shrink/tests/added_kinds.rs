@@ -1,11 +1,11 @@
 //! Runs, replays and shrinks the kinds of fault that have no released variant.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
+use synod_adapter::internal::test_methods;
+use synod_adapter::process::Subject;
 use synod_builtin::abd::Abd;
 use synod_builtin::paxos::Synod;
 use synod_core::run::run_with_checker;
-use synod_port::files::FileName;
 use synod_scenario::fault::Fault;
 use synod_scenario::model::Scenario;
 
@@ -193,21 +193,8 @@ fn nemesis_waits_for_the_initial_learners() {
 struct Tolerant;
 
 impl Subject for Tolerant {
-    fn name(&self) -> &'static str {
-        "tolerant"
-    }
-
-    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        Synod.format(setup, node)
-    }
-
-    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Synod.make(setup, node)
-    }
-
-    fn dialect(&self) -> &'static dyn ClientCodec {
-        Synod.dialect()
-    }
+    test_methods!(Synod => format, make, dialect);
+    test_methods! { name = "tolerant" }
 
     fn tolerates(&self, fault: &str) -> bool {
         fault == "stale-disk"
