@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 
 use crate::process;
+use crate::workspace::path_context;
 
 /// The arguments that build the programs from the same crates as `cargo test --workspace`.
 ///
@@ -34,6 +35,31 @@ pub fn find_program(programs: &[PathBuf], name: &str) -> Result<PathBuf> {
     let is_named = |path: &&PathBuf| path.file_stem().is_some_and(|stem| stem == name);
     let program = programs.iter().find(is_named).cloned();
     program.with_context(|| format!("cargo built no program called {name}"))
+}
+
+/// The option that saves a task its build of `synod`.
+#[derive(clap::Args, Default)]
+pub(crate) struct SynodOption {
+    /// The `synod` to run, relative to the repository [default: a build of this checkout]
+    #[arg(long, value_name = "FILE")]
+    synod: Option<PathBuf>,
+}
+
+impl SynodOption {
+    pub fn or_dev_build(&self) -> Result<PathBuf> {
+        self.given().unwrap_or_else(|| Ok(DevBuild::new()?.synod))
+    }
+
+    pub fn or_release_build(&self) -> Result<PathBuf> {
+        let arguments = ["build", "--release", "--bin", "synod"];
+        self.given()
+            .unwrap_or_else(|| find_program(&build(command().args(arguments))?, "synod"))
+    }
+
+    fn given(&self) -> Option<Result<PathBuf>> {
+        let path = self.synod.as_ref()?;
+        Some(path.canonicalize().with_context(path_context(path)))
+    }
 }
 
 /// The workspace's programs in the dev profile, which optimises the simulation crates.

@@ -182,7 +182,12 @@ fn run_steps(steps: Vec<Step>, threads: usize) -> Vec<String> {
 }
 
 fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
-    let xtask_sim = |name| Step::new(name, Command::new(&build.xtask_sim), name);
+    // Without `--synod`, these tasks would wait for the lock that clippy holds on the build folder.
+    let findings = |name| {
+        let mut step = xtask_step(build, name);
+        step.commands[0].arg("--synod").arg(&build.synod);
+        step
+    };
     let hunt = format!("hunt --no-progress --until-found --runs 2000 {HUNTED_BUGS}");
     Ok(vec![
         rustfmt_step(root)?,
@@ -199,8 +204,8 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
             "smoke-sweep",
             "sweep --seeds 301000..301200 --verify-determinism 5%",
         ),
-        xtask_sim("check-isolation"),
-        xtask_sim("published-bugs"),
+        findings("check-isolation"),
+        findings("published-bugs"),
         Step::new("hunt", Command::new(&build.synod), &hunt),
         synod_step(build, "negative", "sweep scenarios/negative --seeds 0..200"),
         synod_step(build, "regressions", "sweep scenarios/regressions"),
@@ -302,7 +307,7 @@ fn standalone_clippy_step(root: &Path) -> Result<Step> {
 
 /// Returns the folders of the packages that the workspace excludes.
 fn standalone_packages(root: &Path) -> Result<Vec<PathBuf>> {
-    let adapters = subjects::package_names(root)?.into_iter();
+    let adapters = subjects::select(root, "Cargo.toml", &[])?.into_iter();
     let adapters = adapters.map(|name| root.join(subjects::FOLDER).join(name));
     Ok(adapters
         .chain([root.join("sim/fuzz"), root.join("sim/wasi")])

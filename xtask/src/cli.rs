@@ -5,11 +5,11 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Parser};
 
-use crate::cargo::DevBuild;
+use crate::cargo::{DevBuild, SynodOption};
 use crate::{
-    archive, bench_server, browser, check_api, check_install, check_platforms, check_shared_build,
-    ci, compare_arm, compare_profiles, conformance, coverage, harness_template, instructions, pgo,
-    real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
+    archive, bench_server, browser, check_api, check_install, check_isolation, check_platforms,
+    check_shared_build, ci, compare_arm, compare_profiles, conformance, coverage, harness_template,
+    instructions, pgo, published_bugs, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -24,10 +24,10 @@ enum Task {
     Bless(Forwarded),
     /// Verify that each check detects a known injected bug with all other checks off
     #[command(alias = "alone")]
-    CheckIsolation(Forwarded),
+    CheckIsolation(check_isolation::Arguments),
     /// Verify the detection claims in sim/docs/bugs-of-others.md
     #[command(alias = "published")]
-    PublishedBugs(Forwarded),
+    PublishedBugs(SynodOption),
     /// Click through HTML reports in a headless browser
     Browser(browser::Arguments),
     /// Create a package with `synod new-harness`, then build, test and sweep it
@@ -86,6 +86,8 @@ pub fn main() -> ExitCode {
     run_in_workspace(|root| match task {
         Task::Ci(arguments) => ci::run(root, &arguments),
         Task::Tidy => tidy::run(root),
+        Task::CheckIsolation(arguments) => check_isolation::run(&arguments),
+        Task::PublishedBugs(synod) => published_bugs::run(&synod),
         Task::Browser(arguments) => browser::run(&arguments),
         Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
         Task::CompareProfiles => compare_profiles::run(),
@@ -103,12 +105,7 @@ pub fn main() -> ExitCode {
         Task::Instructions(arguments) => instructions::run(root, &arguments),
         Task::Archive(arguments) => archive::run(root, &arguments),
         Task::Dist => pgo::build("synod").map(|folder| println!("{}", folder.display())),
-        Task::Bless(_)
-        | Task::CheckIsolation(_)
-        | Task::PublishedBugs(_)
-        | Task::Explore(_)
-        | Task::ModelCheck(_)
-        | Task::Bench(_) => forward(),
+        Task::Bless(_) | Task::Explore(_) | Task::ModelCheck(_) | Task::Bench(_) => forward(),
     })
 }
 

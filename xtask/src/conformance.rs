@@ -12,8 +12,8 @@ use serde::Deserialize;
 use synod_reports::table;
 
 use self::suite::{Kernel, Outcome, Suite};
-use crate::cargo;
-use crate::workspace::{path_context, read};
+use crate::cargo::SynodOption;
+use crate::workspace::read;
 
 const MANIFEST: &str = "xtask/conformance/suites.toml";
 const OUT: &str = "target/conformance";
@@ -23,9 +23,8 @@ const OUT: &str = "target/conformance";
 pub struct Arguments {
     /// The suites, such as python/test_os or go/net [default: all in xtask/conformance/suites.toml]
     suites: Vec<String>,
-    /// Test this binary [default: a release build]
-    #[arg(long, value_name = "FILE")]
-    synod: Option<PathBuf>,
+    #[command(flatten)]
+    synod: SynodOption,
     /// Take the results on Linux from the last run, if it has any
     #[arg(long)]
     reuse_linux: bool,
@@ -62,13 +61,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
             manifest.suites.join(", ")
         );
     }
-    let synod = match &arguments.synod {
-        Some(path) => path.canonicalize().with_context(path_context(path))?,
-        None => cargo::find_program(
-            &cargo::build(cargo::command().args(["build", "--release"]))?,
-            "synod",
-        )?,
-    };
+    let synod = arguments.synod.or_release_build()?;
     let (mut rows, mut total, mut problems) = (Vec::new(), [0; 3], Vec::new());
     let row = |name: &str, counts: [usize; 3]| {
         [

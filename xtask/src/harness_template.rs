@@ -41,7 +41,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
         (&format!("sweep --seeds 0..40 --bug {BUG}"), 1),
         ("hunt --runs 40", 0),
     ] {
-        process::stdout_with_status(package.cargo("run").args(line.split(' ')), status)?;
+        process::stdout_with_status(package.cargo("run").args(line.split(' ')), &[status])?;
     }
     package.replace_engine_with_abd(root)?;
     if !arguments.speed {
@@ -81,7 +81,7 @@ fn check_state_machine(root: &Path) -> Result<()> {
         &file,
         read(&file)?.replace("    receipts:", "    #[serde(skip)]\n    receipts:"),
     )?;
-    let output = process::stdout_with_status(&mut package.cargo("test"), 101)?;
+    let output = process::stdout_with_status(&mut package.cargo("test"), &[101])?;
     ensure!(
         output.contains("a field were missing"),
         "the bank's bug is not blamed:\n{output}"

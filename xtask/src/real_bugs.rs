@@ -6,27 +6,28 @@
 
 mod bug_table;
 mod install;
-mod limited_sweep;
 mod outcome;
-mod process_tree;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 
 use self::bug_table::{BugTable, Release};
-use self::install::Installer;
-use self::limited_sweep::{Limits, SweepResult};
+use self::install::install;
 use self::outcome::Row;
-use crate::subjects::FOLDER;
+use crate::cargo::SynodOption;
+use crate::findings::{self, SweepResult};
+use crate::subjects::{self, FOLDER};
 use crate::workspace::{self, path_context};
 
 /// The name of the table in an adapter's folder.
 const TABLE: &str = "real-bugs.toml";
+
+/// More seeds per CPU second than any engine runs.
+const SEEDS_PER_SECOND_MAX: u64 = 1_000_000;
 
 /// The arguments of `real-bugs`.
 #[derive(Args)]
@@ -48,9 +49,8 @@ pub(crate) struct Arguments {
     /// The seed at which each sweep starts
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     first_seed: u64,
-    /// The `synod` that runs Python adapters and servers, relative to the repository [default: a release build]
-    #[arg(long, value_name = "FILE")]
-    synod: Option<PathBuf>,
+    #[command(flatten)]
+    synod: SynodOption,
 }
 
 /// Runs the command. A missed bug is a result, not an error.
@@ -61,62 +61,51 @@ pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     );
     // A bad table must not surface only after the sweeps of the other adapters.
     let tables = read_tables(root, &arguments.adapters)?;
-    let limits = Limits {
-        first_seed: arguments.first_seed,
-        cpu_time: Duration::from_secs(arguments.cpu_seconds),
-    };
-    let mut installer = Installer::new(root, arguments.synod.clone());
     let mut rows = Vec::new();
     for (adapter, table) in &tables {
-        let sweeps = sweep_releases(&mut installer, adapter, table, limits)?;
-        let row = |bug| Row::new(&table.library, bug, &sweeps);
+        let sweeps = sweep_releases(root, adapter, table, arguments)?;
+        let row = |bug| Row::new(table, bug, &sweeps);
         rows.extend(table.bugs.iter().map(row));
     }
-    print!("{}", outcome::markdown(&rows, limits));
+    let report = outcome::markdown(&rows, arguments.first_seed, arguments.cpu_seconds);
+    print!("{report}");
     Ok(())
 }
 
 /// Reads the tables of the `chosen` adapters, or all tables if none is chosen.
 fn read_tables(root: &Path, chosen: &[String]) -> Result<BTreeMap<String, BugTable>> {
-    let entries = fs::read_dir(root.join(FOLDER)).context(FOLDER)?;
-    let all: BTreeSet<String> = entries
-        .filter_map(Result::ok)
-        .filter(|entry| entry.path().join(TABLE).is_file())
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .collect();
-    for name in chosen {
-        ensure!(
-            all.contains(name),
-            "there is no {FOLDER}/{name}/{TABLE}; the adapters with such a table are {}",
-            Vec::from_iter(all.iter().cloned()).join(", ")
-        );
-    }
     let read = |name: String| {
         let file = root.join(FOLDER).join(&name).join(TABLE);
         let table = BugTable::parse(&workspace::read(&file)?);
         Ok((name, table.with_context(path_context(&file))?))
     };
-    let is_chosen = |name: &String| chosen.is_empty() || chosen.contains(name);
-    all.into_iter().filter(is_chosen).map(read).collect()
+    let adapters = subjects::select(root, TABLE, chosen)?;
+    adapters.into_iter().map(read).collect()
 }
 
 /// Sweeps each release that `table` needs, once for all its bugs.
 fn sweep_releases(
-    installer: &mut Installer<'_>,
+    root: &Path,
     adapter: &str,
     table: &BugTable,
-    limits: Limits,
+    arguments: &Arguments,
 ) -> Result<BTreeMap<Release, SweepResult>> {
+    let (first, seconds) = (arguments.first_seed, arguments.cpu_seconds);
+    let end = first.saturating_add(SEEDS_PER_SECOND_MAX.saturating_mul(seconds));
+    let limit = Some(Duration::from_secs(seconds));
     let mut sweeps = BTreeMap::new();
-    for (release, search) in table.searches() {
+    for (release, expected) in table.searches() {
         let name = format!("{} {release}", table.library);
+        let folder = root.join(format!("target/real-bugs/{adapter}/{release}"));
         eprintln!("{name}: installing");
-        let installed = installer.install(adapter, &table.library, &release);
-        let installed = installed.with_context(|| format!("cannot install {name}"))?;
+        let mut synod = install(adapter, &table.library, &release, &folder, &arguments.synod)
+            .with_context(|| format!("cannot install {name}"))?;
         eprintln!("{name}: sweeping");
-        let result = limited_sweep::run(installed, &search, limits);
-        let result = result.with_context(|| format!("cannot sweep {name}"))?;
-        eprintln!("{name}: {result}");
+        synod.args(["sweep", "--seeds", &format!("{first}..{end}")]);
+        let result = findings::sweep(synod, &folder, &expected, limit)
+            .with_context(|| format!("cannot sweep {name}"))?;
+        let (failed, runs, time) = (result.failures.len(), result.runs, result.cpu_time);
+        eprintln!("{name}: {failed} of {runs} runs failed, in {time:.1?} of CPU time");
         sweeps.insert(release, result);
     }
     Ok(sweeps)

@@ -3,16 +3,16 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use serde::Deserialize;
 use synod_reports::summary::Summary;
 use synod_reports::{table, text};
 
-use crate::cargo;
+use crate::findings::{Finding, SweepResult};
+use crate::{cargo, process, workspace};
 
 /// The folder of the adapter packages.
 pub(crate) const FOLDER: &str = "sim/subjects";
@@ -41,55 +41,46 @@ pub(crate) struct Arguments {
     /// Replay the reproducers in each package's found/ folder instead of sweeping
     #[arg(long, conflicts_with = "seeds")]
     found: bool,
-    /// Further options for `sweep` or `replay`
+    /// Further options for `sweep`
     #[arg(last = true, value_name = "OPTION")]
     options: Vec<String>,
 }
 
 /// Runs the command. A failure that a sweep finds is a result, not an error.
 pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
-    let all = package_names(root)?;
-    let unknown = arguments.subjects.iter().find(|name| !all.contains(name));
-    if let Some(name) = unknown {
-        let all = all.join(", ");
-        bail!("no package `{name}` in {FOLDER}; the packages are {all}");
-    }
-    let chosen = if arguments.subjects.is_empty() {
-        &all
-    } else {
-        &arguments.subjects
-    };
-    if arguments.found {
-        let rows = chosen
-            .iter()
-            .map(|name| replay_reproducers(root, name, &arguments.options));
-        let rows = rows.collect::<Result<Vec<_>>>()?.concat();
-        let heading = ["subject", "reproducer", "recorded check", "result now"];
-        print!("{}", table::plain(&heading, &rows));
-        return Ok(());
-    }
-    let rows = chosen
-        .iter()
-        .map(|name| {
+    let mut rows = Vec::new();
+    for name in &select(root, "Cargo.toml", &arguments.subjects)? {
+        if arguments.found {
+            rows.extend(replay_reproducers(root, name, &arguments.options)?);
+        } else {
             let summary = sweep(root, name, &arguments.seeds, &arguments.options)?;
-            Ok(row(name, &summary))
-        })
-        .collect::<Result<Vec<_>>>()?;
-    let heading = ["subject", "seeds", "CPU", "seeds per CPU minute", "result"];
-    print!("{}", table::plain(&heading, &rows));
+            rows.push(row(name, &summary));
+        }
+    }
+    let heading: &[&str] = match arguments.found {
+        true => &["subject", "reproducer", "recorded check", "result now"],
+        false => &["subject", "seeds", "CPU", "seeds per CPU minute", "result"],
+    };
+    print!("{}", table::plain(heading, &rows));
     Ok(())
 }
 
-/// Returns the sorted folder names of the adapter packages.
-pub(crate) fn package_names(root: &Path) -> Result<Vec<String>> {
+/// Returns the sorted names of the `chosen` adapters, each of which must have `file`. If none is
+/// chosen, returns all that have it.
+pub(crate) fn select(root: &Path, file: &str, chosen: &[String]) -> Result<Vec<String>> {
     let entries = fs::read_dir(root.join(FOLDER)).context(FOLDER)?;
-    let mut names: Vec<String> = entries
+    let mut all: Vec<String> = entries
         .filter_map(Result::ok)
-        .filter(|entry| entry.path().join("Cargo.toml").is_file())
+        .filter(|entry| entry.path().join(file).is_file())
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect();
-    names.sort();
-    Ok(names)
+    all.sort();
+    if let Some(name) = chosen.iter().find(|name| !all.contains(name)) {
+        let all = all.join(", ");
+        bail!("there is no {FOLDER}/{name}/{file}; the adapters with such a file are {all}");
+    }
+    all.retain(|name| chosen.is_empty() || chosen.contains(name));
+    Ok(all)
 }
 
 /// Returns a command that builds and runs the simulator of the package `name`.
@@ -103,67 +94,40 @@ fn command(root: &Path, name: &str) -> Command {
     command
 }
 
-/// Returns the sorted file names of a package's reproducers.
-fn reproducers(root: &Path, name: &str) -> Result<Vec<String>> {
+fn reproducers(root: &Path, name: &str) -> Result<Vec<PathBuf>> {
     let folder = root.join(FOLDER).join(name).join(FOUND);
     if !folder.exists() {
         return Ok(Vec::new());
     }
-    let entries = fs::read_dir(&folder).with_context(|| format!("{folder:?}"))?;
-    let files = entries
-        .filter_map(Result::ok)
-        .map(|entry| entry.file_name().to_string_lossy().into_owned());
-    let mut files: Vec<String> = files.filter(|file| file.ends_with(".toml")).collect();
-    files.sort();
-    Ok(files)
-}
-
-/// The part of the output of `synod replay --format json` that is needed here.
-#[derive(Deserialize)]
-struct Replayed {
-    verdict: String,
-    check: Option<String>,
-    reproducer: Reproducer,
-}
-
-#[derive(Deserialize)]
-struct Reproducer {
-    check: Option<String>,
-}
-
-impl Replayed {
-    /// Returns two table cells: the check that the reproducer records, and the result of the
-    /// replay.
-    fn cells(&self) -> [String; 2] {
-        let recorded = self.reproducer.check.as_deref().unwrap_or("-");
-        let now = match self.check.as_deref() {
-            Some(check) if check == recorded => "the same".to_owned(),
-            Some(check) => format!("CHANGED: {} `{check}`", self.verdict),
-            None => format!("CHANGED: {}", self.verdict),
-        };
-        [recorded.to_owned(), now]
-    }
+    workspace::files_below(&folder, "toml")
 }
 
 /// Replays each reproducer of a package, and returns a table row for each.
 fn replay_reproducers(root: &Path, name: &str, options: &[String]) -> Result<Vec<Vec<String>>> {
-    let row = |file: String| {
+    let options = Vec::from_iter(options.iter().map(String::as_str));
+    let row = |path: PathBuf| {
+        let file = path.file_name().unwrap_or_default().display().to_string();
         eprintln!("{name}: {file}");
-        let output = command(root, name)
-            .args(["replay", "--format", "json"])
-            .arg(format!("{FOUND}/{file}"))
-            .args(options)
-            .stderr(Stdio::inherit())
-            .output()
-            .context("cargo")?;
-        let [recorded, now] = match serde_json::from_slice::<Replayed>(&output.stdout) {
-            Ok(replayed) => replayed.cells(),
-            // The command has printed the cause on standard error.
-            Err(_) => ["-".to_owned(), format!("DID NOT RUN: {}", output.status)],
+        let finding = Finding::of_reproducer(&path)?;
+        let recorded = finding.signature.checks.concat();
+        let now = match finding.sweep(command(root, name), &options) {
+            Ok(result) => compare(&recorded, &result),
+            Err(error) => {
+                eprintln!("{error:#}");
+                "DID NOT RUN".to_owned()
+            }
         };
         Ok(vec![name.to_owned(), file, recorded, now])
     };
     reproducers(root, name)?.into_iter().map(row).collect()
+}
+
+fn compare(recorded_check: &str, replay: &SweepResult) -> String {
+    match replay.failures.first() {
+        Some(failure) if failure.check == recorded_check => "the same".to_owned(),
+        Some(failure) => format!("CHANGED: `{}`", failure.check),
+        None => "CHANGED: no failure".to_owned(),
+    }
 }
 
 /// Builds the package `name`, sweeps `seeds` of the default suite with it, and returns the summary.
@@ -176,21 +140,10 @@ pub fn sweep(
     seeds: &str,
     options: &[impl AsRef<OsStr>],
 ) -> Result<Summary> {
-    let package = root.join(FOLDER).join(name);
     eprintln!("{name}: building, then sweeping seeds {seeds}");
-    let status = command(root, name)
-        .args(["sweep", "--shrink", "0"])
-        .args(["--seeds", seeds])
-        .args(options)
-        .stdout(Stdio::null())
-        .status()
-        .context("cargo")?;
-    if !matches!(status.code(), Some(0 | 1 | 3..=5)) {
-        bail!("the sweep of {name} failed with {status}");
-    }
-    let path = package.join("target/synod/latest/summary.json");
-    let text = fs::read_to_string(&path).with_context(|| format!("{path:?}"))?;
-    serde_json::from_str(&text).with_context(|| format!("{path:?}"))
+    let mut synod = command(root, name);
+    synod.args(["sweep", "--shrink", "0", "--format", "json", "--seeds"]);
+    process::json(synod.arg(seeds).args(options), &[0, 1, 3, 4, 5])
 }
 
 fn row(name: &str, summary: &Summary) -> Vec<String> {
@@ -209,29 +162,22 @@ mod tests {
 
     #[test]
     fn a_replay_is_compared_with_the_recorded_check() {
-        let cells = |verdict: &str, check: &str| {
-            let text = format!(
-                r#"{{"verdict": "{verdict}", "check": {check}, "seed": 7,
-                    "reproducer": {{"subject": "raft", "check": "log-order"}}}}"#
-            );
-            serde_json::from_str::<Replayed>(&text).unwrap().cells()
-        };
-        assert_eq!(cells("safety", "\"log-order\""), ["log-order", "the same"]);
-        assert_eq!(cells("safety", "\"prefix\"")[1], "CHANGED: safety `prefix`");
-        assert_eq!(cells("pass", "null")[1], "CHANGED: pass");
+        let now = |verdict, check| compare("log-order", &SweepResult::of(&[[verdict, check, ""]]));
+        assert_eq!(now("safety", "log-order"), "the same");
+        assert_eq!(now("safety", "prefix"), "CHANGED: `prefix`");
+        assert_eq!(now("pass", ""), "CHANGED: no failure");
     }
 
     #[test]
     fn every_reproducer_names_its_package_and_the_failed_check() {
-        let root = crate::workspace::root();
+        let root = workspace::root();
         assert!(!reproducers(root, "raft").unwrap().is_empty());
-        for name in package_names(root).unwrap() {
+        for name in select(root, "Cargo.toml", &[]).unwrap() {
             for file in reproducers(root, &name).unwrap() {
-                let path = root.join(FOLDER).join(&name).join(FOUND).join(&file);
-                let table: toml::Table = fs::read_to_string(path).unwrap().parse().unwrap();
-                let repro = &table["repro"];
-                assert_eq!(repro["subject"].as_str(), Some(&name[..]), "{file}");
-                assert!(repro["check"].is_str(), "{file}");
+                let table: toml::Table = workspace::read(&file).unwrap().parse().unwrap();
+                let subject = table["repro"]["subject"].as_str();
+                assert_eq!(subject, Some(&name[..]), "{file:?}");
+                Finding::of_reproducer(&file).unwrap();
             }
         }
     }

@@ -1,15 +1,18 @@
 //! `textbook-bugs`: measures how much CPU time the default suite takes to find each bug of
 //! `sim/subjects/textbook-raft`, with all log events and with only the leader reported.
+//!
+//! It runs `hunt` and not a sweep, because a hunt confirms that a failing run passes without the bug.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use clap::Args;
 use serde::Deserialize;
 use synod_reports::table;
 
-use crate::cargo;
+use crate::cargo::SynodOption;
+use crate::process;
 
 /// Each way to run the engine: its heading, and the argument of `--exec`.
 const MODES: [(&str, &str); 2] = [
@@ -38,9 +41,8 @@ pub(crate) struct Arguments {
     /// The seed at which the search for each bug starts
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     first_seed: u32,
-    /// The program to measure [default: a release build of this checkout]
-    #[arg(long, value_name = "FILE")]
-    synod: Option<PathBuf>,
+    #[command(flatten)]
+    synod: SynodOption,
 }
 
 /// The part of a row of `synod hunt --format json` that is needed here.
@@ -63,13 +65,7 @@ impl Hunted {
 
 /// Prints the table. A missed bug is a result, but a failure that no bug explains is an error.
 pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
-    let synod = match &arguments.synod {
-        Some(synod) => synod.clone(),
-        None => {
-            let build = ["build", "--release", "--bin", "synod"];
-            cargo::find_program(&cargo::build(cargo::command().args(build))?, "synod")?
-        }
-    };
+    let synod = arguments.synod.or_release_build()?;
     let [with_events, leader_only] = MODES.map(|(heading, exec)| {
         eprintln!("hunting {heading}");
         hunt(Command::new(&synod).current_dir(root), exec, arguments)
@@ -87,20 +83,14 @@ pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
 
 fn hunt(synod: &mut Command, exec: &str, arguments: &Arguments) -> Result<Vec<Hunted>> {
     let first = u64::from(arguments.first_seed);
-    let output = synod
+    synod
         .args(["hunt", "--until-found", "--jobs", "1", "--format", "json"])
         .args(["--exec", exec])
         .args(["--cpu-limit", &format!("{}s", arguments.cpu_limit)])
         .args(["--seeds", &format!("{first}..{}", first + 1_000_000)])
-        .args(&arguments.bugs)
-        .stderr(Stdio::inherit())
-        .output()
-        .with_context(|| format!("cannot start {synod:?}"))?;
+        .args(&arguments.bugs);
     // Status 1 means a missed bug.
-    if !matches!(output.status.code(), Some(0 | 1)) {
-        bail!("{synod:?} failed with {}", output.status);
-    }
-    serde_json::from_slice(&output.stdout).with_context(|| format!("{synod:?} printed no result"))
+    process::json(synod, &[0, 1])
 }
 
 /// Returns a row for each bug, and one with the number of bugs that each hunt has found.

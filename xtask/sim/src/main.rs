@@ -11,12 +11,10 @@ use anyhow::bail;
 use synod_sim as _;
 
 mod bench;
-mod check_isolation;
 mod diskless_bugs;
 mod explore;
 mod golden;
 mod model_check;
-mod published_bugs;
 
 /// The allocator of the `synod` command, so that benchmarks measure what ships.
 #[global_allocator]
@@ -28,16 +26,6 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 enum Task {
     /// Rewrite the golden digests after an intended change to runs
     Bless,
-    /// Verify that each check detects a known injected bug with all other checks off
-    #[command(alias = "alone")]
-    CheckIsolation {
-        /// Replace each reproducer that no longer fails its check
-        #[arg(long)]
-        renew: bool,
-    },
-    /// Verify the detection claims in sim/docs/bugs-of-others.md
-    #[command(alias = "published")]
-    PublishedBugs,
     /// Search random schedules of in-memory replicas for a violation
     Explore(explore::Arguments),
     /// Visit every state of small, bounded models of the replicas
@@ -60,8 +48,6 @@ fn main() -> ExitCode {
     let task = Task::parse();
     xtask::run_in_workspace(|root| match task {
         Task::Bless => golden::bless(),
-        Task::CheckIsolation { renew } => check_isolation::run(renew),
-        Task::PublishedBugs => published_bugs::run(),
         Task::Explore(arguments) => explore::run(&arguments),
         Task::ModelCheck(arguments) => model_check::run(&arguments),
         Task::Bench(arguments) => bench::run(root, &arguments),
@@ -73,4 +59,24 @@ fn main() -> ExitCode {
             status => bail!("the worker exited with status {status}"),
         },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    /// The built-in engine has no log events, `always` assertions, workload of its own or locks.
+    const CHECKS_OF_OTHER_ENGINES: &str = "always applied-entries commit-index committed-entries \
+        final-configuration leader-completeness log-matching log-replay match-index \
+        mutual-exclusion one-leader queue replica-audit state-machine stream terms votes";
+
+    #[test]
+    fn every_check_has_a_reproducer_for_check_isolation() {
+        for check in synod_core::run::checks() {
+            let is_exempt = CHECKS_OF_OTHER_ENGINES.split(' ').any(|it| it == check);
+            let file = format!("{}/isolation/{check}.toml", env!("CARGO_MANIFEST_DIR"));
+            assert!(
+                is_exempt || std::fs::exists(&file).unwrap(),
+                "{file} is missing; find a bug for it with `synod hunt --only {check}`"
+            );
+        }
+    }
 }

@@ -5,51 +5,37 @@ use std::fmt::{self, Display, Formatter};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
-use synod_reports::record::RunRecord;
+
+use crate::findings::Signature;
 
 /// The known bugs in the releases of one library.
-#[derive(Debug)]
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(super) struct BugTable {
     /// The package's name in crates.io or PyPI.
     pub library: String,
+    #[serde(rename = "bug")]
     pub bugs: Vec<Bug>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Bug {
     pub upstream: String,
     pub summary: String,
-    pub buggy: Release,
-    pub fixed: Release,
-    pub detection: Detection,
-}
-
-/// What is known about a bug's effect on a sweep.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) enum Detection {
-    /// Failures with this signature have been traced to the bug.
-    Traced(Signature),
-    /// No failure has been traced to the bug.
-    Untraced,
-    /// The adapter cannot run the releases, for this reason.
-    Unmeasured(String),
-}
-
-/// Identifies the failures that one bug causes.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Signature {
-    /// The check, as in `results.jsonl`.
-    pub check: String,
-    /// A part of the message.
-    pub message: String,
-}
-
-impl Signature {
-    pub fn matches(&self, run: &RunRecord) -> bool {
-        run.verdict.is_failure()
-            && run.check.as_ref() == Some(&self.check)
-            && (run.message.as_ref()).is_some_and(|message| message.contains(&self.message))
-    }
+    buggy: String,
+    fixed: String,
+    /// Set, together with `message`, once a failure has been traced to the bug.
+    pub check: Option<String>,
+    message: Option<String>,
+    /// The reason why the adapter cannot run the releases.
+    pub unmeasured: Option<String>,
+    #[serde(default)]
+    features: Vec<String>,
+    #[serde(default)]
+    buggy_features: Vec<String>,
+    #[serde(default)]
+    fixed_features: Vec<String>,
 }
 
 /// A version of the library, and the cargo features with which the adapter runs it.
@@ -67,88 +53,27 @@ impl Display for Release {
     }
 }
 
-/// What the sweep of one release looks for.
-#[derive(Default, PartialEq, Eq, Debug)]
-pub(super) struct Search {
-    /// The failures of the bugs that the release has.
-    pub present: BTreeSet<Signature>,
-    /// The failures of the bugs that the release fixes.
-    pub fixed: BTreeSet<Signature>,
-    /// Whether the release has or fixes a bug without a signature, whose failure someone may yet trace.
-    pub has_untraced_bug: bool,
-}
-
-impl Search {
-    /// Returns whether more runs cannot change any row, given the signatures seen so far.
-    pub fn is_complete(&self, is_seen: impl Fn(&Signature) -> bool) -> bool {
-        !self.has_untraced_bug && self.signatures().all(is_seen)
-    }
-
-    pub fn signatures(&self) -> impl Iterator<Item = &Signature> {
-        self.present.union(&self.fixed)
-    }
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct TableFile {
-    library: String,
-    bug: Vec<BugEntry>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct BugEntry {
-    upstream: String,
-    summary: String,
-    buggy: String,
-    fixed: String,
-    check: Option<String>,
-    message: Option<String>,
-    unmeasured: Option<String>,
-    #[serde(default)]
-    features: Vec<String>,
-    #[serde(default)]
-    buggy_features: Vec<String>,
-    #[serde(default)]
-    fixed_features: Vec<String>,
-}
-
 impl BugTable {
     pub fn parse(text: &str) -> Result<Self> {
-        let TableFile { library, bug } = toml::from_str(text)?;
-        ensure_name("library", &library)?;
-        let mut bugs: Vec<Bug> = Vec::new();
-        for (number, entry) in (1..).zip(bug) {
-            let place = format!("bug {number} ({})", entry.upstream);
-            let bug = entry.validate().with_context(|| place.clone())?;
-            if let Some(other) = bugs.iter().position(|other| other.overlaps(&bug)) {
+        let table: Self = toml::from_str(text)?;
+        ensure_name("library", &table.library)?;
+        for (index, bug) in table.bugs.iter().enumerate() {
+            let place = format!("bug {} ({})", index + 1, bug.upstream);
+            bug.validate().with_context(|| place.clone())?;
+            if let Some(other) = table.bugs[..index].iter().position(|it| it.overlaps(bug)) {
                 let other = other + 1;
                 bail!("{place}: one failure could count for both this bug and bug {other}");
             }
-            bugs.push(bug);
         }
-        Ok(Self { library, bugs })
+        Ok(table)
     }
 
-    /// Returns the releases to sweep.
-    pub fn searches(&self) -> BTreeMap<Release, Search> {
-        let mut searches = BTreeMap::<Release, Search>::new();
-        for bug in &self.bugs {
-            let (buggy, fixed) = (bug.buggy.clone(), bug.fixed.clone());
-            match &bug.detection {
-                Detection::Traced(signature) => {
-                    let of_buggy = searches.entry(buggy).or_default();
-                    of_buggy.present.insert(signature.clone());
-                    let of_fixed = searches.entry(fixed).or_default();
-                    of_fixed.fixed.insert(signature.clone());
-                }
-                Detection::Untraced => {
-                    for release in [buggy, fixed] {
-                        searches.entry(release).or_default().has_untraced_bug = true;
-                    }
-                }
-                Detection::Unmeasured(_) => {}
+    /// Returns the releases to sweep, each with the signatures of the bugs that it has or fixes.
+    pub fn searches(&self) -> BTreeMap<Release, Vec<Signature>> {
+        let mut searches = BTreeMap::<_, Vec<_>>::new();
+        for bug in self.bugs.iter().filter(|bug| bug.unmeasured.is_none()) {
+            for release in bug.releases() {
+                searches.entry(release).or_default().push(bug.signature());
             }
         }
         searches
@@ -156,20 +81,35 @@ impl BugTable {
 }
 
 impl Bug {
+    /// Returns the buggy and the fixed release.
+    pub fn releases(&self) -> [Release; 2] {
+        let release = |version: &String, own: &[String]| Release {
+            version: version.clone(),
+            features: self.features.iter().chain(own).cloned().collect(),
+        };
+        [
+            release(&self.buggy, &self.buggy_features),
+            release(&self.fixed, &self.fixed_features),
+        ]
+    }
+
+    /// The signature of an untraced bug matches nothing, so its releases are swept up to the limit.
+    pub fn signature(&self) -> Signature {
+        Signature {
+            checks: Vec::from_iter(self.check.clone()),
+            message: self.message.clone().unwrap_or_default(),
+        }
+    }
+
     /// Returns whether every failure of one of the two bugs also matches the other.
     fn overlaps(&self, other: &Self) -> bool {
-        let (Detection::Traced(one), Detection::Traced(two)) = (&self.detection, &other.detection)
-        else {
-            return false;
-        };
-        self.buggy == other.buggy
-            && one.check == two.check
-            && (one.message.contains(&two.message) || two.message.contains(&one.message))
+        let messages = self.message.as_ref().zip(other.message.as_ref());
+        self.releases()[0] == other.releases()[0]
+            && self.check == other.check
+            && messages.is_some_and(|(one, two)| one.contains(two) || two.contains(one))
     }
-}
 
-impl BugEntry {
-    fn validate(self) -> Result<Bug> {
+    fn validate(&self) -> Result<()> {
         for (key, text) in [
             ("upstream", Some(&self.upstream)),
             ("summary", Some(&self.summary)),
@@ -186,25 +126,14 @@ impl BugEntry {
             self.buggy != self.fixed,
             "`buggy` and `fixed` are the same release"
         );
-        let release = |version: String, own: Vec<String>| -> Result<Release> {
-            let features = BTreeSet::from_iter(self.features.iter().cloned().chain(own));
-            (features.iter()).try_for_each(|feature| ensure_name("features", feature))?;
-            Ok(Release { version, features })
-        };
-        let detection = match (self.check, self.message, self.unmeasured) {
-            (Some(check), Some(message), None) => Detection::Traced(Signature { check, message }),
-            (None, None, None) => Detection::Untraced,
-            (None, None, Some(reason)) => Detection::Unmeasured(reason),
+        for feature in self.releases().iter().flat_map(|it| &it.features) {
+            ensure_name("features", feature)?;
+        }
+        match (&self.check, &self.message, &self.unmeasured) {
+            (Some(_), Some(_), None) | (None, None, _) => Ok(()),
             (_, _, Some(_)) => bail!("a bug that is `unmeasured` has no `check` or `message`"),
             (_, _, None) => bail!("give both `check` and `message`, or neither"),
-        };
-        Ok(Bug {
-            upstream: self.upstream,
-            summary: self.summary,
-            buggy: release(self.buggy, self.buggy_features)?,
-            fixed: release(self.fixed, self.fixed_features)?,
-            detection,
-        })
+        }
     }
 }
 
@@ -241,9 +170,9 @@ pub(super) mod tests {
     fn features_of_both_releases_are_joined_with_those_of_one() {
         let rest = "features = ['old']\nbuggy-features = ['older']";
         let bug = &table(&[("1.0", "1.1", rest)]).unwrap().bugs[0];
-        assert_eq!(bug.buggy.to_string(), "1.0+old+older");
-        assert_eq!(bug.fixed.to_string(), "1.1+old");
-        assert_eq!(bug.detection, Detection::Untraced);
+        let releases = bug.releases().map(|release| release.to_string());
+        assert_eq!(releases, ["1.0+old+older", "1.1+old"]);
+        assert_eq!(bug.check, None);
     }
 
     #[test]
@@ -277,8 +206,8 @@ pub(super) mod tests {
         ]);
         let searches = searches.unwrap().searches();
         let complete_after = |seen: &[&str]| -> Vec<&str> {
-            let is_seen = |it: &Signature| seen.contains(&it.check.as_str());
-            let complete = searches.iter().filter(|it| it.1.is_complete(is_seen));
+            let is_seen = |it: &Signature| seen.contains(&it.checks.concat().as_str());
+            let complete = searches.iter().filter(|it| it.1.iter().all(is_seen));
             complete.map(|it| it.0.version.as_str()).collect()
         };
         assert_eq!(searches.len(), 5);

@@ -9,94 +9,62 @@ use anyhow::{Context, Result, bail, ensure};
 use toml::{Table, Value};
 
 use super::bug_table::Release;
+use crate::cargo::{self, SynodOption};
+use crate::process;
 use crate::subjects::FOLDER;
 use crate::workspace::{self, path_context};
-use crate::{cargo, process};
 
 /// The program of a Python adapter.
 const PYTHON_NODE: &str = "node.py";
 
 const SERVER_FILE: &str = "server.toml";
 
-/// An adapter that is ready to run one release.
-pub(super) struct Installed {
-    /// A Synod command line without a subcommand. It runs in the repository's root folder, and so
-    /// uses the checkout's scenarios.
-    pub synod: Command,
-    /// The folder of this release.
-    pub folder: PathBuf,
+/// Installs `release` in `folder`, and returns a Synod command line that runs it, without a
+/// subcommand. If nothing has changed since the last time, nothing is fetched or built.
+pub(super) fn install(
+    adapter: &str,
+    library: &str,
+    release: &Release,
+    folder: &Path,
+    synod: &SynodOption,
+) -> Result<Command> {
+    let source = workspace::root().join(FOLDER).join(adapter);
+    if source.join("Cargo.toml").is_file() {
+        let package = folder.join("package");
+        copy_package(&source, &package, library, release)?;
+        build_package(&package, release).map(Command::new)
+    } else if source.join(PYTHON_NODE).is_file() {
+        let packages = folder.join("python");
+        pip_install(&packages, library, release)?;
+        let node = format!("python3 {FOLDER}/{adapter}/{PYTHON_NODE}");
+        let mut synod = Command::new(synod.or_release_build()?);
+        synod.args(["--exec", &node]).env("PYTHONPATH", packages);
+        Ok(synod)
+    } else if source.join(SERVER_FILE).is_file() {
+        let mut synod = Command::new(synod.or_release_build()?);
+        synod.arg("--server").arg(source.join(SERVER_FILE));
+        let path = path_with_server(&folder.join("conda"), library, release)?;
+        synod.env("PATH", path);
+        Ok(synod)
+    } else {
+        bail!("{FOLDER}/{adapter} has no Cargo.toml, {PYTHON_NODE} or {SERVER_FILE}");
+    }
 }
 
-pub(super) struct Installer<'a> {
-    root: &'a Path,
-    /// The `synod` for Python adapters and servers, once it is named or built.
-    synod: Option<PathBuf>,
-}
-
-impl<'a> Installer<'a> {
-    pub fn new(root: &'a Path, synod: Option<PathBuf>) -> Self {
-        Self { root, synod }
+fn build_package(package: &Path, release: &Release) -> Result<PathBuf> {
+    let mut build = cargo::command();
+    build.args(["build", "--release", "--quiet"]);
+    for feature in &release.features {
+        build.args(["--features", feature]);
     }
-
-    /// Installs `release`. If nothing has changed since the last time, nothing is fetched or built.
-    pub fn install(
-        &mut self,
-        adapter: &str,
-        library: &str,
-        release: &Release,
-    ) -> Result<Installed> {
-        let source = self.root.join(FOLDER).join(adapter);
-        let folder = self
-            .root
-            .join(format!("target/real-bugs/{adapter}/{release}"));
-        let mut synod = if source.join("Cargo.toml").is_file() {
-            let package = folder.join("package");
-            copy_package(&source, &package, library, release)?;
-            Command::new(self.build_package(&package, release)?)
-        } else if source.join(PYTHON_NODE).is_file() {
-            let packages = folder.join("python");
-            pip_install(&packages, library, release)?;
-            let node = format!("python3 {FOLDER}/{adapter}/{PYTHON_NODE}");
-            let mut synod = Command::new(self.synod()?);
-            synod.args(["--exec", &node]).env("PYTHONPATH", packages);
-            synod
-        } else if source.join(SERVER_FILE).is_file() {
-            let mut synod = Command::new(self.synod()?);
-            synod.arg("--server").arg(source.join(SERVER_FILE));
-            synod.env(
-                "PATH",
-                path_with_server(&folder.join("conda"), library, release)?,
-            );
-            synod
-        } else {
-            bail!("{FOLDER}/{adapter} has no Cargo.toml, {PYTHON_NODE} or {SERVER_FILE}");
-        };
-        synod.current_dir(self.root);
-        Ok(Installed { synod, folder })
-    }
-
-    fn build_package(&self, package: &Path, release: &Release) -> Result<PathBuf> {
-        let mut build = cargo::command();
-        build.args(["build", "--release", "--quiet"]);
-        for feature in &release.features {
-            build.args(["--features", feature]);
-        }
-        // All adapters and releases share one build of the simulator.
-        build.env("CARGO_TARGET_DIR", self.root.join("target/subjects"));
-        let programs = cargo::build(build.current_dir(package))?;
-        let [program] = programs.try_into().ok().context("expected one program")?;
-        Ok(program)
-    }
-
-    fn synod(&mut self) -> Result<PathBuf> {
-        if let Some(synod) = &self.synod {
-            return Ok(self.root.join(synod));
-        }
-        let build = ["build", "--release", "--bin", "synod"];
-        let programs = cargo::build(cargo::command().args(build).current_dir(self.root))?;
-        let synod = cargo::find_program(&programs, "synod")?;
-        Ok(self.synod.insert(synod).clone())
-    }
+    // All adapters and releases share one build of the simulator.
+    build.env(
+        "CARGO_TARGET_DIR",
+        workspace::root().join("target/subjects"),
+    );
+    let programs = cargo::build(build.current_dir(package))?;
+    let [program] = programs.try_into().ok().context("expected one program")?;
+    Ok(program)
 }
 
 /// Returns a `PATH` on which `program` is `release`. Unless the current one is such, installs the
@@ -110,20 +78,10 @@ fn path_with_server(prefix: &Path, program: &str, release: &Release) -> Result<S
     let version = process::stdout(Command::new(program).arg("--version").env("PATH", &path));
     if !version.is_ok_and(|text| text.split_whitespace().any(|word| word == release.version)) {
         let mut install = Command::new("micromamba");
-        install.args([
-            "create",
-            "--yes",
-            "--quiet",
-            "--channel",
-            "conda-forge",
-            "--prefix",
-        ]);
-        process::stdout(
-            install
-                .arg(prefix)
-                .arg(format!("{program}=={}", release.version)),
-        )
-        .context("if conda-forge lacks this release, put it on PATH")?;
+        install.args("create --yes --quiet --channel conda-forge --prefix".split(' '));
+        let package = format!("{program}=={}", release.version);
+        process::stdout(install.arg(prefix).arg(package))
+            .context("if conda-forge lacks this release, put it on PATH")?;
     }
     Ok(path)
 }

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_reports::fingerprint::{normalise, split_site, untagged};
 use synod_reports::table;
 
-use super::bug_table::{Bug, Detection, Release};
-use super::limited_sweep::{Limits, Sighting, SweepResult};
+use super::bug_table::{Bug, BugTable, Release};
+use crate::findings::{Failure, SweepResult};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Outcome {
@@ -27,78 +28,78 @@ pub(super) struct Row {
 
 impl Row {
     /// # Panics
-    /// Panics if `sweeps` lacks a release of [`searches`](super::bug_table::BugTable::searches).
-    pub fn new(library: &str, bug: &Bug, sweeps: &BTreeMap<Release, SweepResult>) -> Self {
+    /// Panics if `sweeps` lacks a release of [`BugTable::searches`].
+    pub fn new(bugs: &BugTable, bug: &Bug, sweeps: &BTreeMap<Release, SweepResult>) -> Self {
+        let [buggy, fixed] = &bug.releases();
         let runs = |release| table::count(sweeps[release].runs, "run");
-        let missed = || format!("missed in {}", runs(&bug.buggy));
-        let blank = || "-".to_owned();
-        let (outcome, results) = match &bug.detection {
-            Detection::Unmeasured(reason) => {
-                let reason = format!("unmeasured: {reason}");
-                (Outcome::Unmeasured, [reason, blank(), blank()])
+        let first = |release| sweeps[release].first(&bug.signature());
+        let missed = || format!("missed in {}", runs(buggy));
+        let only = |cell| [cell, "-".to_owned(), "-".to_owned()];
+        let mut candidates = Vec::new();
+        let (outcome, results) = match (&bug.unmeasured, &bug.check) {
+            (Some(reason), _) => (Outcome::Unmeasured, only(format!("unmeasured: {reason}"))),
+            (None, None) => {
+                candidates = untraced_failures(bugs, bug, sweeps);
+                (Outcome::Missed, only(missed()))
             }
-            Detection::Untraced => (Outcome::Missed, [missed(), blank(), blank()]),
-            Detection::Traced(signature) => {
-                let [buggy, fixed] =
-                    [&bug.buggy, &bug.fixed].map(|it| sweeps[it].sightings.get(signature));
-                let outcome = match (buggy, fixed) {
+            (None, Some(check)) => {
+                let outcome = match (first(buggy), first(fixed)) {
                     (Some(_), None) => Outcome::Found,
                     (Some(_), Some(_)) => Outcome::AlsoInFixed,
                     (None, _) => Outcome::Missed,
                 };
-                let fixed = match fixed {
-                    Some(sighting) => format!("**has it too**: {}", describe(sighting)),
-                    None => format!("not in {}", runs(&bug.fixed)),
+                let in_buggy = first(buggy).map_or_else(missed, describe);
+                let in_fixed = match first(fixed) {
+                    Some(failure) => format!("**has it too**: {}", describe(failure)),
+                    None => format!("not in {}", runs(fixed)),
                 };
-                let check = format!("`{}`", signature.check);
-                (outcome, [buggy.map_or_else(missed, describe), check, fixed])
+                (outcome, [in_buggy, format!("`{check}`"), in_fixed])
             }
         };
-        let library = library.to_owned();
-        let facts = [
-            &library,
-            &bug.upstream,
-            &bug.summary,
-            &bug.buggy.version,
-            &bug.fixed.version,
-        ];
-        let cells = facts.into_iter().cloned().chain(results).collect();
+        let facts = [&bugs.library, &bug.upstream, &bug.summary].map(String::clone);
+        let versions = bug.releases().map(|release| release.version);
         Self {
-            candidates: candidates(&library, bug, sweeps),
-            library,
+            library: bugs.library.clone(),
             outcome,
-            cells,
+            cells: [&facts[..], &versions, &results].concat(),
+            candidates,
         }
     }
 }
 
-fn candidates(library: &str, bug: &Bug, sweeps: &BTreeMap<Release, SweepResult>) -> Vec<String> {
-    if bug.detection != Detection::Untraced {
-        return Vec::new();
-    }
-    let Bug { buggy, fixed, .. } = bug;
-    let own = sweeps[buggy]
-        .others
-        .iter()
-        .filter(|(it, _)| !sweeps[fixed].others.contains_key(it));
-    own.map(|(it, first)| {
-        format!(
-            "- Untraced, in {library} {buggy} ({}) but not in {fixed}: `{}`: {}\n",
-            describe(first),
-            it.check,
-            it.message
-        )
-    })
-    .collect()
+/// Returns a line for each kind of failure that no bug explains, and that only the buggy release has.
+fn untraced_failures(
+    bugs: &BugTable,
+    bug: &Bug,
+    sweeps: &BTreeMap<Release, SweepResult>,
+) -> Vec<String> {
+    let (library, searches, [buggy, fixed]) = (&bugs.library, bugs.searches(), bug.releases());
+    let [mut kinds, in_fixed] = [&buggy, &fixed].map(|release| {
+        let is_untraced = |run: &&Failure| !searches[release].iter().any(|it| it.matches(run));
+        let mut kinds = BTreeMap::new();
+        for failure in sweeps[release].failures.iter().filter(is_untraced) {
+            // Numbers and source positions differ between releases.
+            let message = untagged(&failure.message);
+            let message = normalise(split_site(&message).0.lines().next().unwrap_or_default());
+            let kind = format!("`{}`: {message}", failure.check);
+            kinds.entry(kind).or_insert_with(|| describe(failure));
+        }
+        kinds
+    });
+    kinds.retain(|kind, _| !in_fixed.contains_key(kind));
+    let line = |(kind, first)| {
+        format!("- Untraced, in {library} {buggy} ({first}) but not in {fixed}: {kind}\n")
+    };
+    kinds.into_iter().map(line).collect()
 }
 
-fn describe(sighting: &Sighting) -> String {
-    let seconds = sighting.cpu_time.as_secs_f64();
-    format!("{seconds:.1} CPU s, seed {}", sighting.seed)
+fn describe(failure: &Failure) -> String {
+    let seconds = failure.cpu_time.as_secs_f64();
+    format!("{seconds:.1} CPU s, seed {}", failure.seed)
 }
 
 /// Returns the table of `rows`, the totals and the method, in Markdown.
-pub(super) fn markdown(rows: &[Row], limits: Limits) -> String {
+pub(super) fn markdown(rows: &[Row], first_seed: u64, cpu_seconds: u64) -> String {
     let heading = [
         "library",
         "upstream",
@@ -115,8 +116,8 @@ pub(super) fn markdown(rows: &[Row], limits: Limits) -> String {
         "{}\n{}\nEach release was swept with the default suite from seed {}, for at most {} CPU s.\n{}",
         table::markdown(&heading, &cells),
         totals(rows),
-        limits.first_seed,
-        limits.cpu_time.as_secs(),
+        first_seed,
+        cpu_seconds,
         String::from_iter(candidates)
     )
 }
@@ -141,11 +142,8 @@ fn totals(rows: &[Row]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::real_bugs::bug_table::tests::{TRACED, table};
-    use crate::real_bugs::limited_sweep::tests::record;
 
     /// A run's verdict, check and message.
     type Run = [&'static str; 3];
@@ -160,15 +158,9 @@ mod tests {
     /// Returns the row of a bug with the keys `rest`, whose releases have these runs of 1 s each.
     fn row(rest: &str, buggy: &[Run], fixed: &[Run]) -> Row {
         let table = table(&[("1", "2", rest)]).unwrap();
-        let mut sweeps = BTreeMap::new();
-        for ((release, search), runs) in table.searches().into_iter().zip([buggy, fixed]) {
-            let sweep: &mut SweepResult = sweeps.entry(release).or_default();
-            for (seed, [verdict, check, message]) in (0..).zip(runs) {
-                sweep.cpu_time += Duration::from_secs(1);
-                sweep.add(&record(seed, verdict, check, message), &search);
-            }
-        }
-        Row::new(&table.library, &table.bugs[0], &sweeps)
+        let results = [buggy, fixed].map(SweepResult::of);
+        let sweeps = table.searches().into_keys().zip(results).collect();
+        Row::new(&table, &table.bugs[0], &sweeps)
     }
 
     #[test]

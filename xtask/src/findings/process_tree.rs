@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::{Child, Command, ExitStatus};
-use std::thread::sleep;
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, Receiver};
+use std::thread::{self, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -19,18 +21,23 @@ const GRACE_TICKS: u32 = 1_000;
 /// A running command. Dropping it ends the command and its descendants.
 pub(super) struct ProcessTree {
     root: Child,
+    /// The lines of standard output.
+    pub lines: Receiver<String>,
 }
 
 impl ProcessTree {
     pub fn spawn(command: &mut Command) -> Result<Self> {
-        let root = command.spawn();
-        let root = root.with_context(|| format!("cannot start {command:?}"))?;
-        Ok(Self { root })
+        let root = command.stdout(Stdio::piped()).spawn();
+        let mut root = root.with_context(|| format!("cannot start {command:?}"))?;
+        let stdout = BufReader::new(root.stdout.take().expect("standard output is a pipe"));
+        let (sender, lines) = mpsc::channel();
+        let mut complete_lines = stdout.lines().map_while(Result::ok);
+        thread::spawn(move || complete_lines.try_for_each(|line| sender.send(line)));
+        Ok(Self { root, lines })
     }
 
-    /// Returns the exit status if the command has ended.
-    pub fn exit_status(&mut self) -> Result<Option<ExitStatus>> {
-        Ok(self.root.try_wait()?)
+    pub fn wait(&mut self) -> Result<ExitStatus> {
+        Ok(self.root.wait()?)
     }
 
     /// Returns the user and system time of the processes, and of those that they have waited for.
