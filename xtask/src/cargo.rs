@@ -1,6 +1,6 @@
 //! Runs cargo and finds the programs that it builds.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
@@ -28,6 +28,17 @@ pub fn build(cargo: &mut Command) -> Result<Vec<PathBuf>> {
         Some(PathBuf::from(message["executable"].as_str()?))
     };
     Ok(messages.lines().filter_map(program).collect())
+}
+
+/// Runs `cargo build` with the space-separated `options` and these compiler flags. Passes `--target`,
+/// because without it cargo also applies the flags to build scripts and macros.
+pub(crate) fn build_with_flags(options: &str, flags: &[&str], out: &Path) -> Result<Vec<PathBuf>> {
+    let host = process::stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
+    let mut cargo = command();
+    cargo.arg("build").args(options.split(' '));
+    cargo.args(["--target", &host, "--target-dir"]).arg(out);
+    cargo.env("CARGO_INCREMENTAL", "0");
+    build(cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")))
 }
 
 /// Returns the path of the program called `name` among the results of [`build`].

@@ -8,8 +8,8 @@ use clap::{Args, Parser};
 use crate::cargo::{DevBuild, SynodOption};
 use crate::{
     archive, bench_server, browser, check_api, check_install, check_isolation, check_platforms,
-    check_shared_build, ci, compare_arm, compare_profiles, conformance, coverage, harness_template,
-    instructions, pgo, published_bugs, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
+    check_shared_build, ci, compare_builds, conformance, coverage, harness_template, instructions,
+    pgo, published_bugs, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -90,8 +90,8 @@ pub fn main() -> ExitCode {
         Task::PublishedBugs(synod) => published_bugs::run(&synod),
         Task::Browser(arguments) => browser::run(&arguments),
         Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
-        Task::CompareProfiles => compare_profiles::run(),
-        Task::CompareArm => compare_arm::run(root),
+        Task::CompareProfiles => compare_builds::profiles(),
+        Task::CompareArm => compare_builds::arm(root),
         Task::CheckPlatforms => check_platforms::run(root),
         Task::CheckSharedBuild => check_shared_build::run(),
         Task::CheckApi(arguments) => check_api::run(root, &arguments),

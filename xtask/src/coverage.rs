@@ -84,26 +84,11 @@ pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Builds in the dev profile, which optimises the code of a run. `--target` keeps the flag from build scripts.
+/// Builds in the dev profile, which optimises the code of a run.
 fn build(folder: &Path) -> Result<PathBuf> {
-    let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
-    let mut command = cargo::command();
-    command
-        .args([
-            "build",
-            "--package",
-            "synod-sim",
-            "--bin",
-            "synod",
-            "--target",
-            &host,
-            "--target-dir",
-        ])
-        .arg(folder);
-    command
-        .env("CARGO_INCREMENTAL", "0")
-        .env("CARGO_ENCODED_RUSTFLAGS", "-Cinstrument-coverage");
-    cargo::find_program(&cargo::build(&mut command)?, "synod")
+    let options = "--package synod-sim --bin synod";
+    let programs = cargo::build_with_flags(options, &["-Cinstrument-coverage"], folder)?;
+    cargo::find_program(&programs, "synod")
 }
 
 fn is_measured(path: &Path) -> bool {

@@ -54,28 +54,13 @@ pub fn build(program: &str) -> Result<PathBuf> {
     compile(&folder, program, &flags)
 }
 
-/// Builds `program` with these compiler flags and returns its folder. Passes `--target`, because
-/// without it cargo also applies the flags to build scripts and macros.
+/// Builds `program` with these compiler flags and returns its folder.
 fn compile(target_dir: &Path, program: &str, flags: &[&str]) -> Result<PathBuf> {
-    let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
-    stdout(
-        cargo::command()
-            .args([
-                "build",
-                "--quiet",
-                "--locked",
-                "--release",
-                "--target",
-                &host,
-            ])
-            .args(["--package", "synod-sim", "--package", "xtask-sim"])
-            .args(["--bin", program])
-            .arg("--target-dir")
-            .arg(target_dir)
-            .env("CARGO_INCREMENTAL", "0")
-            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
-    )?;
-    Ok(target_dir.join(host).join("release"))
+    let options = format!("--quiet --locked --release -p synod-sim -p xtask-sim --bin {program}");
+    let programs = cargo::build_with_flags(&options, flags, target_dir)?;
+    let mut path = cargo::find_program(&programs, program)?;
+    path.pop();
+    Ok(path)
 }
 
 /// Returns the modification time of `file`. A missing file gives `None`, which sorts first.
