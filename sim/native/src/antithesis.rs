@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use synod_adapter::internal::{AssertionKind, Observation};
 
+use crate::kernel::output::LineBuffer;
 use crate::server_log::printable;
 
 /// A longer line is ignored.
@@ -44,19 +45,14 @@ enum AssertType {
 
 #[derive(Clone, Default)]
 pub(crate) struct AssertionReader {
-    unfinished: Vec<u8>,
+    unfinished: LineBuffer<LINE_MAX>,
 }
 
 impl AssertionReader {
     /// Adds the assertions in the lines that `bytes` completes. The SDKs also write other objects, which are ignored.
     pub fn push(&mut self, bytes: &[u8], seen: &mut Vec<Observation>) {
-        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
-            self.unfinished
-                .extend(part.iter().take(LINE_MAX - self.unfinished.len()));
-            if part.ends_with(b"\n") {
-                seen.extend(parse(&std::mem::take(&mut self.unfinished)));
-            }
-        }
+        let lines = self.unfinished.push(bytes);
+        seen.extend(lines.iter().filter_map(|line| parse(line)));
     }
 }
 

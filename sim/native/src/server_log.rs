@@ -7,6 +7,7 @@ use regex_lite::Regex;
 use synod_adapter::fact::ROUNDS_PER_ERA;
 use synod_adapter::internal::{AssertionKind, Observation, template};
 
+use crate::kernel::output::LineBuffer;
 use crate::server_file::{LeaderPatterns, Pattern, ServerFile};
 
 /// The rest of a longer line is dropped.
@@ -85,24 +86,15 @@ impl Role {
 
 #[derive(Clone, Default)]
 pub(crate) struct ServerLog {
-    unfinished: Vec<u8>,
+    unfinished: LineBuffer<LINE_MAX>,
     recent: VecDeque<String>,
 }
 
 impl ServerLog {
     /// Adds output, and returns the lines that it completes, except blank ones.
     pub fn push(&mut self, bytes: &[u8]) -> Vec<String> {
-        let mut lines = Vec::new();
-        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
-            self.unfinished
-                .extend(part.iter().take(LINE_MAX - self.unfinished.len()));
-            if part.ends_with(b"\n") {
-                lines.extend(
-                    Some(printable(&std::mem::take(&mut self.unfinished)))
-                        .filter(|it| !it.is_empty()),
-                );
-            }
-        }
+        let mut lines = Vec::from_iter(self.unfinished.push(bytes).iter().map(|it| printable(it)));
+        lines.retain(|line| !line.is_empty());
         self.recent.extend(lines.iter().cloned());
         self.recent
             .drain(..self.recent.len().saturating_sub(RECENT_LINES));

@@ -16,7 +16,7 @@ use super::reply;
 use super::request::Operation;
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::address::Family;
-use crate::kernel::net::socket::{Protocol, Socket, State};
+use crate::kernel::net::socket::{Protocol, Socket};
 use crate::kernel::net::{Network, SocketId, address_of};
 use crate::server_file::{ClientRules, OperationRules};
 use crate::server_log::printable;
@@ -186,10 +186,7 @@ impl Connections {
                 Some(index) => self.idle.remove(index).1,
                 None => open(self.rules, net)?,
             };
-            if net[id].state == State::Connected
-                && net[id].peek(1) == Err(EAGAIN)
-                && net[id].credit >= length
-            {
+            if net[id].takes_request(length) {
                 return Some(id);
             }
             net.close(id);

@@ -14,7 +14,6 @@ use super::meaning::{self, scalar_at};
 use super::observations::{self, SHOWN_CHARACTERS};
 use super::reply::Reply;
 use super::request::{self, Arguments, Operation};
-use crate::kernel::net::socket::State;
 use crate::kernel::net::{Network, SocketId, address_of};
 use crate::server_file::{ClientRules, ConsumerRules, Placed};
 use crate::server_log::printable;
@@ -166,10 +165,7 @@ impl ConsumerConnections {
             let idle = self.idle.remove(&client);
             let id =
                 idle.or_else(|| open(self.rules, net).inspect(|id| net.set_window(*id, WINDOW)))?;
-            if net[id].state == State::Connected
-                && net[id].peek(1) == Err(EAGAIN)
-                && net[id].credit >= length
-            {
+            if net[id].takes_request(length) {
                 return Some(id);
             }
             net.close(id);

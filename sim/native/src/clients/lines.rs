@@ -14,6 +14,7 @@ use super::integers;
 use super::observations::{self, SHOWN_CHARACTERS};
 use crate::frames;
 use crate::kernel::Kernel;
+use crate::kernel::output::LineBuffer;
 use crate::kernel::pipe::PipeId;
 use crate::kernel::tasks::ProcessId;
 use crate::server_file::WireProtocol;
@@ -32,7 +33,7 @@ pub(crate) struct LineChannel {
     pub feeds: Feeds,
     node: Node,
     replicas: u8,
-    unfinished: Vec<u8>,
+    unfinished: LineBuffer<BUFFER_MAX>,
     /// Whether a Maelstrom node has yet to answer `init`. Until then, it gets no other message.
     pub awaits_init: bool,
     pub observations: Vec<Observation>,
@@ -55,7 +56,7 @@ impl LineChannel {
             is_maelstrom,
             node,
             replicas,
-            unfinished: Vec::new(),
+            unfinished: LineBuffer::default(),
             awaits_init: is_maelstrom,
             observations: Vec::new(),
         }
@@ -137,18 +138,11 @@ impl LineChannel {
             .pipes
             .and_then(|[_, output]| kernel.pipes[output].read(BUFFER_MAX).ok())
             .unwrap_or_default();
-        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
-            self.unfinished
-                .extend(part.iter().take(BUFFER_MAX - self.unfinished.len()));
-            if part.ends_with(b"\n") {
-                let line = std::mem::take(&mut self.unfinished);
-                if !line.trim_ascii().is_empty()
-                    && self.route(line.trim_ascii(), role, out).is_none()
-                {
-                    self.observations
-                        .push(observations::unrecognised("", &line));
-                    out.push(note("(standard output)", &line));
-                }
+        for line in self.unfinished.push(&bytes) {
+            if !line.trim_ascii().is_empty() && self.route(line.trim_ascii(), role, out).is_none() {
+                self.observations
+                    .push(observations::unrecognised("", &line));
+                out.push(note("(standard output)", &line));
             }
         }
         !bytes.is_empty()

@@ -1,4 +1,5 @@
-//! Limits the standard output and standard error of a machine, which a run keeps in memory.
+//! Limits the standard output and standard error of a machine, which a run keeps in memory, and
+//! splits them into lines.
 
 use super::memory::SECOND;
 use crate::error::RunnerError;
@@ -32,5 +33,21 @@ impl OutputMeter {
             return Err(RunnerError::LogLimit);
         }
         Ok(())
+    }
+}
+
+/// The start of a line whose end is not written yet. It has at most `MAX` bytes; the rest is dropped.
+#[derive(Clone, Default)]
+pub(crate) struct LineBuffer<const MAX: usize>(Vec<u8>);
+
+impl<const MAX: usize> LineBuffer<MAX> {
+    /// Adds output, and returns the lines that it completes.
+    pub fn push(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
+        let mut lines = Vec::new();
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.0.extend(part.iter().take(MAX - self.0.len()));
+            lines.extend(part.ends_with(b"\n").then(|| std::mem::take(&mut self.0)));
+        }
+        lines
     }
 }

@@ -154,6 +154,11 @@ impl Socket {
         }
     }
 
+    /// Returns whether the connection is open, has nothing to read, and has room for `length` bytes.
+    pub fn takes_request(&mut self, length: usize) -> bool {
+        self.state == State::Connected && self.peek(1) == Err(EAGAIN) && self.credit >= length
+    }
+
     pub const fn on_reset(&mut self) {
         self.error = Some(match self.state {
             State::Connecting => ECONNREFUSED,
