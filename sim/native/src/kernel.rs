@@ -3,6 +3,10 @@
 //! The kernel is plain data. It reaches CPUs and memory through its [`Hardware`], and the simulated
 //! network and disk through [`Effect`]s. [`calls`] has the system calls, and the other modules the
 //! objects on which they act.
+//!
+//! Each struct states its invariants, which hold between two handlers whatever a program does. Cheap
+//! ones are asserted where the state changes. This crate's tests also recount every reference, in
+//! `invariants.rs`.
 
 mod arguments;
 mod call;
@@ -13,6 +17,8 @@ mod epoll;
 pub mod fs;
 pub mod gaps;
 pub mod hardware;
+#[cfg(test)]
+mod invariants;
 mod lifecycle;
 pub mod memory;
 pub mod net;
@@ -72,6 +78,16 @@ pub(crate) enum Effect {
 }
 
 /// A clone shares only the [`Hardware`] with its original.
+///
+/// Objects keep each other alive along these arrows:
+///
+/// ```text
+/// descriptor, call in progress, SCM_RIGHTS message -> open file -> inode, pipe or socket
+/// directory entry, working directory, pipe of a FIFO, shared memory segment -> inode
+/// ```
+///
+/// Any other stored id, such as one in [`OpenFile::watchers`], may name an object that is gone. Ids are
+/// never reused, so it cannot name another one.
 #[derive(Clone)]
 pub(crate) struct Kernel {
     pub tasks: Tasks,
@@ -158,11 +174,9 @@ impl Kernel {
                 .descriptors
                 .set(Fd(number), self.add_file(object, libc::O_RDWR), false);
         }
-        self.tasks.processes.insert(id, process);
-        self.tasks.threads.insert(
-            id.first_thread(),
-            Thread::new(id, registers, program.name()),
-        );
+        self.tasks.add_process(id, process);
+        let thread = Thread::new(id, registers, program.name());
+        self.tasks.add_thread(id.first_thread(), thread);
         Ok(id)
     }
 
@@ -251,6 +265,7 @@ impl Kernel {
     fn open(&mut self, call: &Call, object: Object, flags: i32) -> Outcome {
         let file = self.add_file(object, flags);
         let descriptor = self.install(call, file, Fd(0), flags);
+        // After `EMFILE`, this is the last reference, and closes the object again.
         self.release(file);
         descriptor
     }
@@ -259,9 +274,9 @@ impl Kernel {
     fn install(&mut self, call: &Call, file: OpenFileId, lowest: Fd, flags: i32) -> Outcome {
         let process = &mut self.tasks[call.process];
         let number = process.free_descriptor(lowest)?;
-        process
-            .descriptors
-            .set(number, file, flags & libc::O_CLOEXEC != 0);
+        let closes_on_exec = flags & libc::O_CLOEXEC != 0;
+        let replaced = process.descriptors.set(number, file, closes_on_exec);
+        assert_eq!(replaced, None, "descriptor {} was not free", number.0);
         self.files[file].references += 1;
         Ok(number.0 as u64)
     }
@@ -271,6 +286,9 @@ impl Kernel {
     }
 
     /// Returns the file of `descriptor` for I/O, and keeps it open until the call ends.
+    ///
+    /// For example, thread A blocks in `read(3)`, and thread B closes 3 and opens another file as 3. A's
+    /// retry still reads the first file. A call pins one file only, so a second `pin` ignores `descriptor`.
     fn pin(&mut self, call: &mut Call, descriptor: Fd) -> Outcome<OpenFileId> {
         if let Some(file) = call.file {
             return Ok(file);
@@ -284,6 +302,9 @@ impl Kernel {
     }
 
     /// Drops the reference of a descriptor that `process` has closed.
+    ///
+    /// As in fcntl(2), any close ends the process's record locks on the inode: after `F_SETLK` on 3,
+    /// `close(dup(3))` unlocks the file. The locks of `flock` last until the last reference is dropped.
     fn close(&mut self, process: ProcessId, file: OpenFileId) {
         if let Object::Inode(inode) = self.files[file].object {
             self.fs.tree[inode]

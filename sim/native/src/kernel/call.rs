@@ -2,6 +2,10 @@
 //!
 //! A handler that cannot finish returns [`Stop::Wait`], and later runs again from its start. Until it
 //! finishes, it may change only what is safe to repeat, or must record its progress in the [`Call`].
+//!
+//! For example, a blocking write of 100 KiB to an empty pipe copies 64 KiB, sets `transferred`, and
+//! waits. Its retry skips those bytes. `mkdir` keeps its random handle in `saved`, because a retry that
+//! drew another one would create a second directory.
 
 use std::ops::{Deref, DerefMut};
 
@@ -81,6 +85,11 @@ pub(crate) struct Call {
 }
 
 /// A call and its progress.
+///
+/// Invariants:
+/// - `file` holds one reference, which ends with the call or with its thread.
+/// - Once `value` is set, the handler does not run again. A write with `O_SYNC` thus writes once, however
+///   often it is woken during its fsync.
 #[derive(Clone)]
 pub(crate) struct CallState {
     pub number: Sysno,
@@ -155,6 +164,8 @@ impl Call {
     }
 
     /// Waits for an event. Returns once `timeout` has passed since the call first waited.
+    ///
+    /// A `poll` for 10 ms that starts at 0 ms, and is retried at 4 ms, still ends at 10 ms.
     pub fn wait(&mut self, now: u64, timeout: Option<u64>) -> Outcome<()> {
         self.deadline = self.deadline.or(timeout.map(|it| now.saturating_add(it)));
         match self.deadline {

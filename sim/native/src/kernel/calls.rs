@@ -33,6 +33,7 @@ use super::fs::{mapping, sync};
 
 /// Runs the handler of `call`.
 pub(super) fn handle(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    // A store to a mapped file, followed by `fsync`, must reach the page cache before the fsync does.
     if !call.has_written_back
         && table::has(call.number, table::FOLLOWS_STORES)
         && !mapping::try_write_back(kernel)?
@@ -46,6 +47,7 @@ pub(super) fn handle(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     };
     call.value = Some(value);
     sync::finish(kernel, call)?;
+    // The child of `vfork` uses its parent's stack until it calls `execve` or ends.
     match call
         .vfork_child
         .and_then(|child| kernel.tasks.processes.get(&child))

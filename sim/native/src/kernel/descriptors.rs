@@ -55,6 +55,9 @@ pub(crate) enum Object {
 }
 
 /// An open file description, which duplicated and inherited descriptors share.
+///
+/// Invariant: `references` is at least 1, and counts the descriptors, the calls in progress and the
+/// `SCM_RIGHTS` messages that hold the file. After `open`, `dup` and `fork`, it is 4.
 #[derive(Clone)]
 pub(crate) struct OpenFile {
     pub object: Object,
@@ -108,6 +111,8 @@ impl OpenFile {
 }
 
 /// The open files of a machine.
+///
+/// Invariant: each key of `timers`, and each file that an epoll instance watches, is in `table`.
 #[derive(Clone, Default)]
 pub(crate) struct OpenFiles {
     pub table: Table<OpenFile>,
@@ -117,11 +122,15 @@ pub(crate) struct OpenFiles {
 impl OpenFiles {
     /// Drops a reference, and returns the file if that was the last.
     pub fn release(&mut self, id: OpenFileId) -> Option<OpenFile> {
-        self[id].references -= 1;
-        if self[id].references > 0 {
+        let file = &mut self[id];
+        assert!(file.references > 0, "open file {id:?} has no reference");
+        file.references -= 1;
+        if file.references > 0 {
             return None;
         }
-        for watcher in std::mem::take(&mut self[id].watchers) {
+        // As in epoll(7), a watch ends with the file and not with its descriptor: after `dup(3)` and
+        // `close(3)`, the watch of 3 still reports events.
+        for watcher in std::mem::take(&mut file.watchers) {
             if let Some(Object::Epoll(epoll)) =
                 self.table.get_mut(&watcher).map(|file| &mut file.object)
             {
@@ -138,7 +147,7 @@ impl OpenFiles {
         for (id, timer) in &mut self.timers {
             if let expiries @ 1.. = timer.expire(now)
                 && let Some(Object::Counter(counter)) =
-                    self.table.get_mut(id).map(|it| &mut it.object)
+                    self.table.get_mut(id).map(|file| &mut file.object)
             {
                 counter.wakeups.readers += u64::from(counter.value == 0);
                 counter.value += expiries;
@@ -182,24 +191,22 @@ impl Descriptors {
         self.0.get(&number).map(|it| it.file).ok_or(EBADF)
     }
 
-    /// Sets a descriptor, and returns the file to which it referred.
+    /// Sets a descriptor, and returns the file to which it referred. The caller provides the new
+    /// reference, and must release the old one.
     pub fn set(
         &mut self,
         number: Fd,
         file: OpenFileId,
         closes_on_exec: bool,
     ) -> Option<OpenFileId> {
-        self.0
-            .insert(
-                number,
-                Descriptor {
-                    file,
-                    closes_on_exec,
-                },
-            )
-            .map(|old| old.file)
+        let descriptor = Descriptor {
+            file,
+            closes_on_exec,
+        };
+        self.0.insert(number, descriptor).map(|old| old.file)
     }
 
+    /// Returns the first gap from `lowest` on. With 0, 1, 2 and 4 open, that is 3 from 0, and 5 from 4.
     pub fn first_free(&self, lowest: Fd) -> Fd {
         let taken = self
             .0

@@ -20,6 +20,9 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Returns the events to report for a file with this readiness.
+    ///
+    /// An edge is a wakeup, not a change of readiness: a second write to a pipe that nobody has read is
+    /// reported again.
     pub fn pending(&self, (events, wakeups): (u32, Wakeups)) -> u32 {
         let is_new = self.seen != Some(wakeups.concerning(self.interest));
         when(

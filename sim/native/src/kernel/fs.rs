@@ -44,6 +44,9 @@ pub(crate) struct DirectoryEntry {
     pub kind: u8,
 }
 
+/// Invariants:
+/// - A handler changes a name or a length in `tree` only after the disk has completed that change.
+/// - Each key of `mappings` is an inode of `tree`.
 #[derive(Clone)]
 pub(crate) struct FileSystem {
     pub tree: Tree,
@@ -93,7 +96,9 @@ impl FileSystem {
 
     /// Closes `inode` once.
     pub fn release(&mut self, inode: InodeId) {
-        self.tree[inode].opens -= 1;
+        let opens = &mut self.tree[inode].opens;
+        assert!(*opens > 0, "inode {inode:?} is not open");
+        *opens -= 1;
         self.tree.free_if_unused(inode);
         self.forget_if_freed(inode);
     }

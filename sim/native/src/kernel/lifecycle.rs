@@ -53,6 +53,9 @@ pub(super) fn remove_thread(kernel: &mut Kernel, id: ThreadId) {
 }
 
 /// Frees the processes that have ended, and tells their parents and children.
+///
+/// A process stays while one of its threads has the disk's turn. If it is killed during a `rename`, the
+/// disk still performs that, and the handler must run once more to make the same change to the tree.
 pub(super) fn remove_exited(kernel: &mut Kernel) -> Result<(), RunnerError> {
     let at_disk = kernel
         .fs

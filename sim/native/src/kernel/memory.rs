@@ -65,6 +65,7 @@ impl Record {
         self.pad_to(end)
     }
 
+    /// Sets the length, which also cuts a longer record.
     pub fn pad_to(mut self, length: u64) -> Self {
         self.0.resize(length as usize, 0);
         self
@@ -80,6 +81,8 @@ impl Deref for Record {
 }
 
 /// The addresses and lengths of a transfer.
+///
+/// They come from the program, so they may overlap, be unmapped, or add up to more than `u64::MAX`.
 #[derive(Clone)]
 pub(crate) struct Buffers(pub Vec<[u64; 2]>);
 
@@ -94,6 +97,8 @@ impl Buffers {
     }
 
     /// Returns the pieces that hold `count` bytes after the first `skip`.
+    ///
+    /// With 4 bytes at 100 and 8 at 200, `pieces(3, 5)` gives 1 byte at 103 and 4 at 200.
     fn pieces(&self, mut skip: usize, mut count: usize) -> impl Iterator<Item = (Address, usize)> {
         self.0.iter().filter_map(move |&[address, length]| {
             let skipped = skip.min(length as usize);
@@ -105,6 +110,9 @@ impl Buffers {
 }
 
 /// The memory of a process. An invalid address gives `EFAULT`.
+///
+/// No thread runs during a handler, so two reads of one address agree. Between two retries of a call,
+/// they may differ. An empty access succeeds at any address, as `write(fd, NULL, 0)` does.
 #[derive(Clone)]
 pub(crate) struct Memory(pub Rc<dyn AddressSpace>);
 
@@ -222,6 +230,7 @@ impl Memory {
             self.read(address, &mut bytes[start..start + length])?;
             start += length;
         }
+        assert_eq!(start, bytes.len(), "a gap after skipping {skip} bytes");
         Ok(bytes)
     }
 

@@ -64,6 +64,12 @@ pub(crate) enum Payload {
 }
 
 /// The TCP and UDP sockets of one machine.
+///
+/// Invariants:
+/// - Each socket in a backlog or in `half_open` is in `sockets`.
+/// - `outgoing` has nothing for `node` itself. A local segment is received inside the call that sends it,
+///   so a send can change its own socket: `connect` to a closed local port leaves it `Closed`.
+/// - `last_port` is in [`EPHEMERAL_PORTS`].
 #[derive(Clone)]
 pub(crate) struct Network {
     pub node: Node,
@@ -108,13 +114,13 @@ impl Network {
     pub fn listeners(&self) -> impl Iterator<Item = SocketAddr> {
         self.sockets
             .values()
-            .filter(|it| it.state == State::Listening)
-            .map(|it| {
-                let loopback = SocketAddr::new(Family::V4.loopback(), it.local.port());
-                if it.is_bound_to(loopback) {
+            .filter(|socket| socket.state == State::Listening)
+            .map(|socket| {
+                let loopback = SocketAddr::new(Family::V4.loopback(), socket.local.port());
+                if socket.is_bound_to(loopback) {
                     loopback
                 } else {
-                    it.local
+                    socket.local
                 }
             })
     }
@@ -165,6 +171,8 @@ impl Network {
         Ok(())
     }
 
+    /// Checks that no other socket has the address. With `SO_REUSEADDR`, two sockets can bind one port,
+    /// but only the first can listen, so `listen` checks again.
     fn check_free(&self, id: SocketId) -> nix::Result<()> {
         let socket = &self[id];
         let conflicts = |other: &Socket| {
@@ -248,7 +256,7 @@ impl Network {
         let ends = (self[id].remote, Some(self[id].local));
         if let Some(peer) = self
             .sockets
-            .find(|it| it.has_connection() && (Some(it.local), it.remote) == ends)
+            .find(|peer| peer.has_connection() && (Some(peer.local), peer.remote) == ends)
         {
             self[id].window = bytes;
             self[peer].credit = bytes;
@@ -258,7 +266,12 @@ impl Network {
     /// Sends `bytes`, for which the stream must have [room](Socket::room).
     pub fn write(&mut self, id: SocketId, bytes: Vec<u8>) {
         if !bytes.is_empty() && self[id].has_connection() {
-            self[id].credit -= bytes.len();
+            let (length, credit) = (bytes.len(), &mut self[id].credit);
+            assert!(
+                length <= *credit,
+                "{length} bytes exceed the credit {credit}"
+            );
+            *credit -= length;
             self.send(id, Payload::Data(bytes));
         }
     }
@@ -324,6 +337,7 @@ impl Network {
         self.reset_backlog(id);
         let socket = &self[id];
         match socket.state {
+            // As on Linux, a server that closes without reading a request resets the connection.
             State::Connected if socket.options.aborts() || !socket.bytes.is_empty() => {
                 self.send(id, Payload::Reset)
             }
@@ -334,7 +348,8 @@ impl Network {
     }
 
     fn remove(&mut self, id: SocketId) {
-        self.sockets.remove(&id);
+        let removed = self.sockets.remove(&id);
+        assert!(removed.is_some(), "socket {id:?} was closed twice");
         self.half_open.remove(&id);
     }
 
@@ -377,12 +392,16 @@ impl Network {
 
     pub fn receive(&mut self, Segment { from, to, payload }: Segment) {
         let is_udp = matches!(payload, Payload::Datagram(_) | Payload::Unreachable);
-        let receiver = self.sockets.find(|it| match it.protocol {
+        let receiver = self.sockets.find(|socket| match socket.protocol {
             Protocol::Udp => {
-                is_udp && it.is_bound_to(to) && it.remote.is_none_or(|remote| remote == from)
+                is_udp
+                    && socket.is_bound_to(to)
+                    && socket.remote.is_none_or(|remote| remote == from)
             }
             Protocol::Tcp => {
-                !is_udp && it.has_connection() && (it.local, it.remote) == (to, Some(from))
+                !is_udp
+                    && socket.has_connection()
+                    && (socket.local, socket.remote) == (to, Some(from))
             }
         });
         let Some(id) = receiver else {
@@ -443,8 +462,10 @@ impl Network {
 
     /// Queues a new connection at its listener, if there is one.
     fn admit(&mut self, remote: SocketAddr, local: SocketAddr) -> Option<SocketId> {
-        let takes = |it: &Socket| {
-            it.state == State::Listening && it.is_bound_to(local) && it.backlog.len() < QUEUE_MAX
+        let takes = |socket: &Socket| {
+            socket.state == State::Listening
+                && socket.is_bound_to(local)
+                && socket.backlog.len() < QUEUE_MAX
         };
         let listener = self.sockets.find(takes)?;
         let options = self[listener].options.clone();

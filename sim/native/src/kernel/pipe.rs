@@ -13,6 +13,10 @@ pub(crate) type PipeId = Id<Pipe>;
 pub(super) const READER: usize = 0;
 pub(super) const WRITER: usize = 1;
 
+/// Invariants:
+/// - `ends` counts open files, not descriptors, and the ends that the runner holds. A FIFO that is opened
+///   with `O_RDWR` counts as both. The pipe is freed at `[0, 0]`.
+/// - A program's writes keep `bytes` within `capacity`. The runner's input can exceed it.
 #[derive(Clone)]
 pub(crate) struct Pipe {
     pub bytes: VecDeque<u8>,
@@ -66,6 +70,8 @@ impl Pipe {
     }
 
     /// Returns how many of `wanted` bytes a write can add. A write of up to `PIPE_BUF` bytes is atomic.
+    ///
+    /// With 100 bytes free, a write of 200 adds nothing. With 5,000 free, a write of 6,000 adds 5,000.
     pub fn room(&self, wanted: usize) -> nix::Result<usize> {
         match self.capacity.saturating_sub(self.bytes.len()) {
             _ if self.ends[READER] == 0 => Err(EPIPE),
@@ -81,6 +87,7 @@ impl Pipe {
 
     pub fn readiness(&self, flags: i32) -> (u32, Wakeups) {
         let [reads, writes] = roles(flags);
+        // A FIFO that has never had a writer does not hang up.
         let has_ended = self.ends[WRITER] == 0 && self.opened[WRITER] > 0;
         let of_reader = when(!self.bytes.is_empty(), READABLE) | when(has_ended, HANG_UP);
         let of_writer = when(!self.is_full(), WRITABLE) | when(self.ends[READER] == 0, ERROR);

@@ -39,10 +39,19 @@ const PREEMPTIONS_MAX: u32 = 200;
 /// A deadline from this time on, 146 years after the boot, stands for none.
 const NEVER: u64 = 1 << 62;
 
+/// The scheduler has no wait queues. After any news, it runs the handler of every call that waits for
+/// an event again.
+///
+/// Invariants:
+/// - Whatever may unblock a call sets `has_news`. A needless `true` costs a retry, but a missing one
+///   leaves a thread asleep.
+/// - A retry without an effect leaves `has_news` alone. Otherwise [`wake`] would never return.
+/// - Both counters are 0 while the machine is idle.
 #[derive(Clone, Default)]
 pub(crate) struct SchedulerState {
     /// Whether something has happened that may let a blocked call finish.
     pub has_news: bool,
+    /// The thread that ran last. It may have ended.
     current: ThreadId,
     calls_since_idle: u64,
     /// The polls since the machine was idle or used a file.
@@ -78,8 +87,11 @@ pub(crate) fn run(kernel: &mut Kernel, now: u64) -> Result<Option<u64>, RunnerEr
         let Some(thread) = pick(kernel) else {
             kernel.scheduler.calls_since_idle = 0;
             kernel.scheduler.polls = 0;
+            #[cfg(test)]
+            super::invariants::check(kernel);
             return Ok(deadline(kernel));
         };
+        // At 200 ns per call, a busy machine lets the simulator deliver inputs every 2,500 calls.
         if kernel.now() > now + LEAD_MAX {
             return Ok(Some(kernel.now()));
         }
@@ -87,43 +99,35 @@ pub(crate) fn run(kernel: &mut Kernel, now: u64) -> Result<Option<u64>, RunnerEr
     }
 }
 
+/// Returns the first time at which an idle machine has work without any input.
 fn deadline(kernel: &Kernel) -> Option<u64> {
-    let calls = kernel.tasks.threads.values().filter_map(|it| {
-        it.blocked
-            .as_ref()
-            .filter(|it| it.wait != Wait::Uninterruptible)?
-            .call
-            .deadline
-    });
-    let alarms = kernel
-        .tasks
-        .processes
-        .values()
+    let (threads, now) = (kernel.tasks.threads.values(), kernel.now());
+    let calls = (threads.clone())
+        .filter_map(|thread| thread.blocked.as_ref())
+        .filter(|blocked| blocked.wait != Wait::Uninterruptible)
+        .filter_map(|blocked| blocked.call.deadline);
+    let parked = threads
+        .map(|thread| thread.parked_until)
+        .filter(|time| *time > now);
+    // An idle process uses no CPU time, so a timer on that clock cannot expire.
+    let alarms = (kernel.tasks.processes.values())
         .flat_map(|process| process.timers.values())
         .filter(|entry| !entry.counts_cpu_time())
         .filter_map(|entry| entry.timer.next);
-    let timers = kernel
-        .files
-        .next_expiry()
-        .into_iter()
-        .chain(kernel.fs.disk.retry_at())
-        .chain(sessions::next_timeout(&kernel.net));
-    let now = kernel.now();
-    let parked = kernel
-        .tasks
-        .threads
-        .values()
-        .map(|thread| thread.parked_until)
-        .filter(|time| *time > now);
     calls
         .chain(parked)
         .chain(alarms)
-        .chain(timers)
+        .chain(kernel.files.next_expiry())
+        .chain(kernel.fs.disk.retry_at())
+        .chain(sessions::next_timeout(&kernel.net))
         .min()
-        .filter(|it| *it < NEVER)
+        .filter(|time| *time < NEVER)
 }
 
 /// Fires timers, delivers signals, and finishes the calls that no longer need to wait.
+///
+/// It repeats until there is no news, because one call can unblock an older one: a `read` that empties
+/// a pipe lets the blocked `write` go on.
 pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
     let now = kernel.now();
     kernel.fs.disk.set_time(now);
@@ -132,14 +136,15 @@ pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
     signals::expire_timers(kernel);
     loop {
         let has_news = std::mem::take(&mut kernel.scheduler.has_news);
-        for thread in kernel.tasks.blocked(|it| {
-            let is_due = match it.wait {
+        for thread in kernel.tasks.blocked(|Blocked { call, wait, .. }| {
+            let is_due = match wait {
                 Wait::Uninterruptible => return has_news,
-                Wait::Event => has_news && !kernel.tasks[it.call.process].is_stopped,
+                Wait::Event => has_news && !kernel.tasks[call.process].is_stopped,
                 Wait::Time | Wait::Futex { .. } => false,
             };
-            is_due || it.call.deadline.is_some_and(|deadline| deadline <= now)
+            is_due || call.deadline.is_some_and(|deadline| deadline <= now)
         }) {
+            // An earlier handler of this round, such as that of `execve`, may have ended the thread.
             if let Some((call, since)) = unblock(kernel, thread) {
                 execute(kernel, call, since)?;
             }
@@ -178,6 +183,7 @@ fn pick(kernel: &mut Kernel) -> Option<ThreadId> {
     let current = kernel.scheduler.current;
     kernel.scheduler.current = match runnable[..] {
         [] => return None,
+        // Only a real choice draws from the RNG.
         [only] => only,
         _ if runnable.contains(&current) && kernel.draw(SWITCH_ONE_IN) != 0 => current,
         _ => runnable[kernel.draw(runnable.len())],
@@ -202,7 +208,7 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
             .inspect_err(|_| debugger::stop_before_end(kernel, thread, libc::SIGXCPU));
     }
     kernel.tasks[thread].preemptions = 0;
-    let it = &mut kernel.tasks[thread].registers;
+    let registers = &mut kernel.tasks[thread].registers;
     let Trap::Fault {
         signal,
         code,
@@ -210,22 +216,24 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
     } = trap
     else {
         let Some(number) =
-            Sysno::new(it.orig_rax as usize).filter(|number| *number <= table::NEWEST)
+            Sysno::new(registers.orig_rax as usize).filter(|number| *number <= table::NEWEST)
         else {
-            it.rax = -i64::from(libc::ENOSYS) as u64;
+            registers.rax = -i64::from(libc::ENOSYS) as u64;
             return Ok(());
         };
-        let arguments = it.arguments();
+        let arguments = registers.arguments();
         return execute(
             kernel,
             Call::new(number, arguments, thread, process, memory),
             now,
         );
     };
-    match (signal, memory.array(Address(it.rip))) {
+    match (signal, memory.array(Address(registers.rip))) {
         // `rdtsc` and `rdtscp` count simulated nanoseconds.
-        (libc::SIGSEGV, Ok([0x0f, 0x31, _])) => it.rip += 2,
-        (libc::SIGSEGV, Ok([0x0f, 0x01, 0xf9])) => (it.rip, it.rcx) = (it.rip + 3, 0),
+        (libc::SIGSEGV, Ok([0x0f, 0x31, _])) => registers.rip += 2,
+        (libc::SIGSEGV, Ok([0x0f, 0x01, 0xf9])) => {
+            (registers.rip, registers.rcx) = (registers.rip + 3, 0)
+        }
         _ => {
             return signals::deliver_fault(
                 kernel,
@@ -239,7 +247,7 @@ fn run_thread(kernel: &mut Kernel, thread: ThreadId) -> Result<(), RunnerError> 
         }
     }
     kernel.scheduler.polls += 1;
-    (it.rax, it.rdx) = (now & 0xffff_ffff, now >> 32);
+    (registers.rax, registers.rdx) = (now & 0xffff_ffff, now >> 32);
     Ok(())
 }
 
@@ -259,32 +267,39 @@ fn park(thread: &mut Thread, now: u64) -> Result<(), RunnerError> {
 
 /// Runs the handler of `call`, which its thread made at `since`.
 pub(super) fn execute(kernel: &mut Kernel, mut call: Call, since: u64) -> Result<(), RunnerError> {
+    let (id, number) = (call.thread, call.number);
+    let caller = &mut kernel.tasks[id];
+    assert!(
+        caller.blocked.is_none(),
+        "{id:?} is blocked, but calls {number}"
+    );
+    assert_eq!(caller.process, call.process, "{number} of {id:?}");
     if !call.is_retry {
-        let (last, count) = &mut kernel.tasks[call.thread].streak;
-        *count = if last.replace(call.number) == Some(call.number) {
+        let (last, count) = &mut caller.streak;
+        *count = if last.replace(number) == Some(number) {
             *count + 1
         } else {
             1
         };
     }
-    kernel.fs.disk.begin(call.thread);
-    let (transferred, had_turn) = (call.transferred, kernel.fs.disk.turn() == Some(call.thread));
+    kernel.fs.disk.begin(id);
+    let (transferred, had_turn) = (call.transferred, kernel.fs.disk.turn() == Some(id));
     let outcome = calls::handle(kernel, &mut call);
     kernel.fs.disk.end_turn_if_idle();
     match outcome {
         Err(Stop::Runner(error)) => return Err(error),
         Err(Stop::Wait(wait)) => {
-            // A call can have an effect before it waits.
+            // A call can have an effect before it waits: a write of 100 KiB to an empty pipe blocks
+            // after 64 KiB, and must wake the reader.
             let has_freed_disk = had_turn && kernel.fs.disk.turn().is_none();
             let has_transferred = call.transferred != transferred;
-            let has_new_mask = kernel.tasks[call.thread].saved_mask.is_some();
+            let has_new_mask = kernel.tasks[id].saved_mask.is_some();
             let has_begun = !call.is_retry
                 && wait == Wait::Event
-                && (has_new_mask || !table::has(call.number, QUIET));
+                && (has_new_mask || !table::has(number, QUIET));
             kernel.scheduler.has_news |= has_freed_disk || has_transferred || has_begun;
             call.is_retry = true;
-            let thread = call.thread;
-            kernel.tasks[thread].blocked = Some(Blocked {
+            kernel.tasks[id].blocked = Some(Blocked {
                 call: call.state,
                 wait,
                 since,
@@ -292,7 +307,8 @@ pub(super) fn execute(kernel: &mut Kernel, mut call: Call, since: u64) -> Result
         }
         outcome => {
             kernel.scheduler.has_news |= had_turn;
-            if let Some(thread) = kernel.tasks.threads.get_mut(&call.thread)
+            // The mask from before a `ppoll` may allow a signal that has arrived meanwhile.
+            if let Some(thread) = kernel.tasks.threads.get_mut(&id)
                 && let Some(mask) = thread.saved_mask.take()
             {
                 thread.signal_mask = mask;
@@ -324,6 +340,8 @@ pub(super) fn finish(kernel: &mut Kernel, call: Call, outcome: &Outcome) {
     kernel.tasks[call.thread].registers.rax = match outcome {
         Ok(value) => *value,
         Err(Stop::Error(error)) => -(*error as i64) as u64,
-        Err(_) => return,
+        // After `exit`, the thread is gone.
+        Err(Stop::NoReturn) => return,
+        Err(stop) => unreachable!("{} cannot end with {stop:?}", call.number),
     };
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::marker::PhantomData;
 use std::ops::{Deref, DerefMut, Index, IndexMut};
 
@@ -10,6 +11,12 @@ pub(crate) struct Id<T>(pub u64, PhantomData<fn() -> T>);
 
 impl<T> Id<T> {
     pub const FIRST: Self = Self(1, PhantomData);
+}
+
+impl<T> fmt::Debug for Id<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "#{}", self.0)
+    }
 }
 
 impl<T> Copy for Id<T> {}
@@ -40,6 +47,7 @@ impl<T> PartialOrd for Id<T> {
     }
 }
 
+/// Invariant: every key is in `1..=added`, so the order of the keys is that of creation.
 #[derive(Clone)]
 pub(crate) struct Table<T> {
     objects: BTreeMap<Id<T>, T>,

@@ -69,6 +69,13 @@ pub(crate) struct Blocked {
     pub since: u64,
 }
 
+/// A thread of a program. Only the kernel knows it: all threads of an address space take turns on one
+/// traced process.
+///
+/// Invariants:
+/// - `process` is in [`Tasks::processes`].
+/// - The call in `blocked` is this thread's, and its handler has run before. While a handler runs, the
+///   scheduler owns the call, and `blocked` is `None`.
 #[derive(Clone)]
 pub(crate) struct Thread {
     pub process: ProcessId,
@@ -127,6 +134,13 @@ impl Thread {
     }
 }
 
+/// A process that has not been freed. It ends in three steps: `exit` is set, then its threads and files
+/// are freed and it becomes a [`Zombie`], and then its parent waits for it.
+///
+/// Invariants:
+/// - It has at least one thread, though the first one may have ended.
+/// - `parent` is in [`Tasks::processes`]. `origin`, `group` and `session` may have ended.
+/// - `exit` is set once. A `SIGKILL` after `exit_group(3)` leaves the status 3.
 #[derive(Clone)]
 pub(crate) struct Process {
     /// `None` for `init`.
@@ -231,6 +245,12 @@ pub(crate) struct Zombie {
     pub cpu_time: u64,
 }
 
+/// The threads and processes of a machine.
+///
+/// Invariants:
+/// - Threads and processes share one sequence of ids, which has reached `last_id`. Only `execve` uses
+///   an id again: if thread 12 of process 10 calls it, the new program runs as thread 10.
+/// - No id is in both `processes` and `zombies`.
 #[derive(Clone)]
 pub(crate) struct Tasks {
     pub threads: BTreeMap<ThreadId, Thread>,
@@ -253,6 +273,19 @@ impl Tasks {
     pub const fn new_thread_id(&mut self) -> ThreadId {
         self.last_id += 1;
         ThreadId(self.last_id)
+    }
+
+    pub fn add_process(&mut self, id: ProcessId, process: Process) {
+        assert!(!self.zombies.contains_key(&id), "{id:?} is a zombie");
+        let replaced = self.processes.insert(id, process);
+        assert!(replaced.is_none(), "{id:?} is in use");
+    }
+
+    pub fn add_thread(&mut self, id: ThreadId, thread: Thread) {
+        let process = thread.process;
+        assert!(self.processes.contains_key(&process), "{process:?} is gone");
+        let replaced = self.threads.insert(id, thread);
+        assert!(replaced.is_none(), "{id:?} is in use");
     }
 
     pub fn select(&self, selects: impl Fn(&Process) -> bool) -> Vec<ProcessId> {

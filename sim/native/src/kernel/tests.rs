@@ -187,6 +187,7 @@ impl Machine {
     /// Returns the result of a thread's last call, or `None` while it is blocked.
     fn result(&mut self, index: usize) -> Option<nix::Result<u64>> {
         scheduler::wake(&mut self.kernel).unwrap();
+        invariants::check(&self.kernel);
         let thread = &self.kernel.tasks[self.threads[index]];
         let value = thread
             .blocked
@@ -386,6 +387,7 @@ fn no_arguments_make_the_kernel_panic() {
             )
             .unwrap();
         let (kernel, thread) = (&mut machine.kernel, machine.threads[0]);
+        let mut has_stopped = false;
         for _ in 0..30 {
             let Some(caller) = kernel
                 .tasks
@@ -403,11 +405,13 @@ fn no_arguments_make_the_kernel_panic() {
                 caller.process,
                 machine.memory.clone(),
             );
-            finished += usize::from(
-                scheduler::execute(kernel, call, 0)
-                    .and_then(|()| scheduler::wake(kernel))
-                    .is_ok(),
-            );
+            let result = scheduler::execute(kernel, call, 0).and_then(|()| scheduler::wake(kernel));
+            finished += usize::from(result.is_ok());
+            has_stopped |= result.is_err();
+        }
+        // An error of the runner ends a run, and so does not release the file of its call.
+        if !has_stopped {
+            invariants::check(kernel);
         }
     }
     assert!(finished > 10_000, "{finished}");

@@ -44,6 +44,14 @@ const AT_MINSIGSTKSZ: u64 = 51;
 const DATA: u64 = (libc::PROT_READ | libc::PROT_WRITE) as u64;
 const PRIVATE: u64 = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED) as u64;
 
+/// One real thread, on which all simulated threads of an address space take turns.
+///
+/// Invariants:
+/// - Between two methods, the process is in a ptrace stop or dead.
+/// - Its general registers mean nothing then. The kernel keeps those of each thread, and every resume
+///   sets them all, so an injected call need not restore them.
+/// - Its vector registers are those of [`VectorAreas::loaded`].
+/// - Once `is_reaped` is set, no signal is sent to `pid`.
 pub(super) struct Tracee {
     pub pid: Pid,
     /// Whether the process was waited for, after which `pid` may name another one.
@@ -75,15 +83,9 @@ impl Tracee {
                 .arg0(to_host(name))
                 .args(arguments.iter().map(|word| to_host(word)));
         }
-        command
-            .env_clear()
-            .envs(
-                program
-                    .environment
-                    .iter()
-                    .map(|(name, value)| (to_host(name), to_host(value))),
-            )
-            .process_group(0);
+        let variables = program.environment.iter();
+        let variables = variables.map(|(name, value)| (to_host(name), to_host(value)));
+        command.env_clear().envs(variables).process_group(0);
         command
             .stdin(clock.try_clone()?)
             .stdout(content.map_or_else(Stdio::null, Stdio::from))
@@ -114,6 +116,7 @@ impl Tracee {
     }
 
     pub fn fork_process(&self) -> Result<Self, RunnerError> {
+        // The copy becomes a child of the runner, which can then reap it.
         let flags = (libc::CLONE_PARENT | libc::SIGCHLD) as u64;
         let pid = self.inject(Sysno::clone, [flags, 0, 0, 0, 0, 0])??;
         let mut child = Self::adopt(Pid::from_raw(pid as i32), self.spin_limit)?;
@@ -163,6 +166,7 @@ impl Tracee {
         random: [u8; 16],
     ) -> Result<Vec<u8>, RunnerError> {
         let word = |at: u64| ptrace::read(self.pid, at as ptrace::AddressType).map(|it| it as u64);
+        // The stack has `argc`, the arguments, a null, the environment, a null, and then the vector.
         let mut end_of_environment = stack + 8 * (word(stack)? + 2);
         while word(end_of_environment)? != 0 {
             end_of_environment += 8;
@@ -196,17 +200,8 @@ impl Tracee {
         ];
         self.write(SCRATCH_PAGE, &Record::new().words(&header).bytes(&program))?;
         let mode = libc::SECCOMP_SET_MODE_FILTER.into();
-        let result = self.inject(
-            Sysno::seccomp,
-            [
-                mode,
-                libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW,
-                SCRATCH_PAGE,
-                0,
-                0,
-                0,
-            ],
-        )?;
+        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        let result = self.inject(Sysno::seccomp, [mode, flags, SCRATCH_PAGE, 0, 0, 0])?;
         result.map_err(|error| {
             io::Error::other(format!("cannot install a seccomp filter: {error}"))
         })?;
@@ -315,6 +310,8 @@ impl Tracee {
     fn on_tick(&self, ticks: u32) -> Result<Option<Trap>, RunnerError> {
         memory_use::check_resident_size(self.pid)?;
         let is_overdue = TICK * ticks > self.spin_limit;
+        // Single steps are slow, so look for a spin only at ticks 2, 4, 8 and so on. The timer runs
+        // across traps, so the first tick can come at once, and means nothing.
         if !is_overdue && !ticks.is_power_of_two() || ticks == 1 {
             return Ok(None);
         }
@@ -413,9 +410,12 @@ impl Tracee {
                 [vector_areas::address(from), PAGE, DATA, PRIVATE, 0, 0],
             )??;
         }
-        let areas = (from, vectors.release(thread).unwrap_or(from));
+        // The switch stores before it loads, so this area is released only after `from` was taken.
+        let to = vectors.release(thread);
+        assert_ne!(to, Some(from), "{thread:?} would lose its registers");
+        let areas = (from, to.unwrap_or(from));
         let assigned = vectors.assigned.remove(&thread);
-        if let Some(next) = next.filter(|it| assigned.is_none() && it.eflags & TRAP_FLAG == 0)
+        if let Some(next) = next.filter(|next| assigned.is_none() && next.eflags & TRAP_FLAG == 0)
             && let Some(detour) = vector_areas::detour(next, areas)
         {
             *next = detour;

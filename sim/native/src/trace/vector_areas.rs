@@ -63,6 +63,10 @@ pub(super) fn detour(registers: &Registers, (from, to): (Area, Area)) -> Option<
 }
 
 /// The place of each thread's vector registers.
+///
+/// Invariants:
+/// - A thread is in at most one of `loaded`, `assigned` and `stored`.
+/// - Each area in `1..=highest` is mapped, and is either `free` or `stored` for one thread.
 #[derive(Clone, Default)]
 pub(super) struct VectorAreas {
     /// The thread whose registers are in the CPU.

@@ -105,16 +105,14 @@ pub(super) fn execveat(
             other => other.into(),
         })?;
 
+    // Nothing below fails or waits, so a failed `execve` leaves the old program as it was.
     let caller = &kernel.tasks[call.thread];
     let mut thread = caller.successor(call.process, registers);
     (thread.name, thread.pending) = (name, caller.pending.clone());
     for old in kernel.tasks.threads_of(call.process) {
         lifecycle::remove_thread(kernel, old);
     }
-    kernel
-        .tasks
-        .threads
-        .insert(call.process.first_thread(), thread);
+    kernel.tasks.add_thread(call.process.first_thread(), thread);
     let process = &mut kernel.tasks[call.process];
     let old_space = std::mem::replace(&mut process.space, space);
     (process.executable, process.program, process.has_executed) =

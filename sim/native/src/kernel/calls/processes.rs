@@ -100,7 +100,7 @@ pub(super) fn clone(
         let _ = has(flag).then(|| memory.store(word, &id.0.to_le_bytes()));
     }
     memory.set_vector_state(id, Some(call.memory.vector_state(call.thread)?));
-    kernel.tasks.threads.insert(id, thread);
+    kernel.tasks.add_thread(id, thread);
     if has(libc::CLONE_PIDFD) {
         kernel.open(
             call,
@@ -131,7 +131,7 @@ fn copy_process(kernel: &mut Kernel, parent_id: ProcessId, id: ProcessId, space:
         actions: parent.actions.clone(),
         ..Process::new(id, space, parent.directory, kernel.now())
     };
-    kernel.tasks.processes.insert(id, child);
+    kernel.tasks.add_process(id, child);
 }
 
 pub(super) fn exit(kernel: &mut Kernel, call: &Call, status: i32) -> Outcome {

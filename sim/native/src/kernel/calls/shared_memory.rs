@@ -18,7 +18,8 @@ const SEGMENTS_MAX: usize = 4096;
 #[derive(Clone, Copy)]
 pub(crate) struct SharedSegment {
     key: i32,
-    inode: InodeId,
+    /// A file without a name, which the segment keeps open.
+    pub inode: InodeId,
     creator: ProcessId,
     /// If set, the segment ends with its last attachment.
     is_removed: bool,

@@ -79,7 +79,8 @@ pub(crate) fn write(fs: &mut FileSystem, id: InodeId, offset: u64, data: &Bytes)
             },
             None,
         )? {
-            // On a full disk, Linux reports the part that fit.
+            // On a full disk, Linux reports the part that fit. If 10 bytes are appended at 100, and the
+            // disk then has 104, the call returns 4.
             Err(ENOSPC) => {
                 end = fs.disk.length(file)?;
                 require(end > inode.length.max(offset), ENOSPC)?;

@@ -3,6 +3,16 @@
 //! The disk completes operations in any order, so calls take turns: from its first operation to its
 //! end, a call has the disk and the data folder to itself. An fsync ends the turn when it is submitted,
 //! and then blocks only its own thread.
+//!
+//! For example, threads A and B each append 3 bytes to an empty file:
+//!
+//! | event | result | turn |
+//! |---|---|---|
+//! | A's handler runs | It submits a write at 0, and waits. | A |
+//! | B's handler runs | It waits. Otherwise it would also write at 0. | A |
+//! | The write completes | Its result is kept. | A |
+//! | A's handler runs again | It asks for the same write, gets that result, and sets the length. | none |
+//! | B's handler runs again | It submits a write at 3, and waits. | B |
 
 use std::collections::BTreeMap;
 
@@ -36,6 +46,11 @@ struct Pending {
     retry_at: Option<u64>,
 }
 
+/// Invariants:
+/// - Without a `turn`, nothing is `pending` or `completed`.
+/// - `completed` has each operation once, because a retry finds its result by the operation.
+/// - Only an operation that `must_succeed` has a `retry_at`.
+/// - The thread that has the turn is in an uninterruptible call, so its handler will run again.
 #[derive(Clone, Default)]
 pub(crate) struct DiskQueue {
     /// The operations to submit, oldest first.
@@ -57,7 +72,12 @@ pub(crate) struct DiskQueue {
 
 impl DiskQueue {
     /// Names the thread whose handler runs next.
-    pub const fn begin(&mut self, caller: ThreadId) {
+    pub fn begin(&mut self, caller: ThreadId) {
+        if self.turn.is_none() {
+            let pending = self.pending.as_ref().map(|pending| &pending.request);
+            assert!(pending.is_none(), "no thread waits for {pending:?}");
+            assert!(self.completed.is_empty(), "left over: {:?}", self.completed);
+        }
         self.caller = caller;
     }
 
@@ -174,12 +194,16 @@ impl DiskQueue {
                     ..pending
                 });
             } else {
-                self.completed.push((pending.request.op, result));
+                let op = pending.request.op;
+                let is_new = self.completed.iter().all(|(done, _)| *done != op);
+                assert!(is_new, "{op:?} ran twice in the turn of {:?}", self.turn);
+                self.completed.push((op, result));
             }
             return None;
         }
         let ((thread, inode), result) =
             (self.fsyncs.remove(&id)?, result.map(drop).map_err(errno_of));
+        // The thread may have been killed. The error still counts for the other users of the inode.
         self.fsync_results
             .entry(thread)
             .and_modify(|slot| *slot = Some(result));

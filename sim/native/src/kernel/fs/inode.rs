@@ -59,6 +59,11 @@ pub(crate) enum Kind {
 }
 
 /// The failed fsyncs of a file. As fsync(2) says, each is reported to every file that was open.
+///
+/// For example, files A and B are open, and an fsync of A fails. The next fsync of B fails too, even if
+/// the disk succeeds. A second fsync of A does not, nor does that of a file that is opened afterwards.
+///
+/// Invariant: `reported <= count`, and no open file has seen more than `count` errors.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WriteErrors {
     pub count: u64,
@@ -67,6 +72,10 @@ pub(crate) struct WriteErrors {
     pub last: Option<Errno>,
 }
 
+/// Invariants:
+/// - `links` counts the directory entries for the inode, without `.` and `..`. The root has 1.
+/// - `opens` counts its open files, the processes that work in it, and its pipe or shared memory segment.
+/// - Only an inode on [`Volume::Disk`] has `disk_names` or a `handle`.
 #[derive(Clone)]
 pub(crate) struct Inode {
     pub kind: Kind,

@@ -24,6 +24,7 @@ pub(crate) struct Lock {
     pub is_exclusive: bool,
 }
 
+/// Invariant: no two locks [conflict](Self::conflict), and those of one owner do not overlap.
 #[derive(Clone, Default)]
 pub(crate) struct Locks(Vec<Lock>);
 
@@ -48,6 +49,7 @@ impl Locks {
         is_free
     }
 
+    /// Can split a lock: without `4..6`, a lock on `0..10` becomes `0..4` and `6..10`.
     pub fn unlock(&mut self, owner: LockOwner, range: &Range<u64>) {
         for held in Vec::from_iter(self.0.extract_if(.., |it| it.owner == owner)) {
             let Range { start, end } = held.bytes;

@@ -1,4 +1,7 @@
 //! Creates, links, renames and removes names.
+//!
+//! Each operation checks first, then waits for the disk, and changes the tree last. Its retry thus sees
+//! the same tree, and an error of the disk leaves the tree as it was.
 
 use nix::errno::Errno::{
     EBUSY, EEXIST, EINVAL, EISDIR, ENOENT, ENOTDIR, ENOTEMPTY, EOPNOTSUPP, EPERM, EXDEV,
@@ -147,6 +150,9 @@ pub(crate) fn link(kernel: &mut Kernel, call: &Call, id: InodeId, place: &Place)
 }
 
 /// Checks that `id` may lose a name. Returns its content if it stays open without a name on the disk.
+///
+/// The disk knows files only by name. If a server removes a segment that it is still reading, the later
+/// reads come from this copy.
 fn prepare_removal(
     fs: &mut FileSystem,
     id: InodeId,
@@ -238,6 +244,7 @@ pub(crate) fn rename(kernel: &mut Kernel, call: &Call, from: &Place, to: &Place)
     if let Some(target) = to.inode {
         detach(fs, to, target, content.flatten());
     }
+    // In the other order, the inode would have no link for a moment, and be freed.
     attach(fs, to, id, new);
     detach(fs, from, id, None);
     Ok(())

@@ -9,6 +9,9 @@ const PAGE_BYTES: usize = PAGE as usize;
 const ZEROS: [u8; PAGE_BYTES] = [0; PAGE_BYTES];
 
 /// By offset. A missing page is all zeros.
+///
+/// Invariant: each key is a multiple of [`PAGE`], and all bytes beyond the file's length are zero. So
+/// `abc`, cut to 1 byte and grown to 3, reads as `a\0\0`.
 #[derive(Clone, Default)]
 pub(crate) struct Pages(BTreeMap<u64, Arc<[u8; PAGE_BYTES]>>);
 
@@ -38,6 +41,7 @@ impl Pages {
         while !bytes.is_empty() {
             let within = (offset % PAGE) as usize;
             let (part, rest) = bytes.split_at(bytes.len().min(PAGE_BYTES - within));
+            // A write that changes nothing keeps a hole a hole, and a shared page shared.
             if !self.rest_of_page(offset).starts_with(part) {
                 let page = self
                     .0

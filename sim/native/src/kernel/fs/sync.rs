@@ -36,8 +36,10 @@ pub(crate) fn finish(kernel: &mut Kernel, call: &mut Call) -> Outcome<()> {
         if let (Some(inode), Some(file)) = (inode, file)
             && file.seen_errors < inode.write_errors.count
         {
+            let (count, reported) = (inode.write_errors.count, inode.write_errors.reported);
+            assert!(reported <= count, "{reported} of {count} errors reported");
             let errors = &mut inode.write_errors;
-            (file.seen_errors, errors.reported) = (errors.count, errors.count);
+            (file.seen_errors, errors.reported) = (count, count);
             errors.last.map_or(Ok(()), Err)?;
         }
         result?;

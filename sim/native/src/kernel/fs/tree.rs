@@ -7,6 +7,8 @@ use super::inode::{Inode, InodeId, Kind, Volume};
 use super::locks::Locks;
 use crate::kernel::table::Table;
 
+/// Invariant: each directory entry names an inode in `inodes`. An inode is freed once it has neither a
+/// link nor an open, so after `open("f")` and `unlink("f")`, it lasts until the `close`.
 #[derive(Clone)]
 pub(crate) struct Tree {
     pub inodes: Table<Inode>,
@@ -35,14 +37,8 @@ impl Tree {
             .find(folder)
             .filter(|id| self[*id].is_directory())
             .unwrap_or_else(|| self.put(folder, Inode::directory()));
-        self.add_at(
-            directory,
-            name,
-            Inode {
-                volume: self[directory].volume,
-                ..inode
-            },
-        )
+        let volume = self[directory].volume;
+        self.add_at(directory, name, Inode { volume, ..inode })
     }
 
     pub fn add_at(&mut self, directory: InodeId, name: &str, inode: Inode) -> InodeId {
@@ -73,14 +69,9 @@ impl Tree {
         let mut names = Vec::new();
         while id != Self::ROOT {
             let parent = self[id].parent;
-            names.push(
-                self.inodes
-                    .get(&parent)?
-                    .children()
-                    .find(|(_, child)| *child == id)?
-                    .0
-                    .as_str(),
-            );
+            let mut siblings = self.inodes.get(&parent)?.children();
+            let (name, _) = siblings.find(|(_, child)| *child == id)?;
+            names.push(name.as_str());
             id = parent;
         }
         names.reverse();
@@ -89,12 +80,8 @@ impl Tree {
 
     /// Returns the path of the entry `name` of `directory`.
     pub fn path_in(&self, directory: InodeId, name: &str) -> String {
-        format!(
-            "{}/{name}",
-            self.path_of(directory)
-                .unwrap_or_default()
-                .trim_end_matches('/')
-        )
+        let folder = self.path_of(directory).unwrap_or_default();
+        format!("{}/{name}", folder.trim_end_matches('/'))
     }
 
     /// Returns `st_ino`, which for a file of the host depends only on its path.
@@ -121,7 +108,9 @@ impl Tree {
         if let Kind::Directory(entries) = &mut self[directory].kind
             && let Some(id) = entries.remove(name)
         {
-            self[id].links -= 1;
+            let links = &mut self[id].links;
+            assert!(*links > 0, "inode {id:?} is named {name}, but has no link");
+            *links -= 1;
             self.free_if_unused(id);
         }
     }

@@ -117,7 +117,8 @@ pub(crate) fn on_closed(net: &mut Network, peer: Node) {
         // The peer has answered every keepalive probe so far.
         socket.heard_at =
             now - (now - socket.heard_at) % (socket.options.int(TCP, libc::TCP_KEEPIDLE) * SECOND);
-        // A closed window is probed like unacknowledged data.
+        // If the peer got 7 segments of the session, a socket that sent the 8th retransmits, and one
+        // whose last was the 5th stays silent. A closed window is probed like unacknowledged data.
         let unacknowledged_since =
             (socket.last_sent > delivered || socket.credit == 0).then_some(now);
         net.half_open.insert(

@@ -29,6 +29,11 @@ pub(crate) enum State {
     Closed,
 }
 
+/// Invariants:
+/// - A UDP socket stays `New`, and only a listening socket has a `backlog`.
+/// - A socket that [has a connection](Self::has_connection) has a `remote`.
+/// - No write exceeds `credit`, which the reader returns once it has read a quarter of its `window`.
+///   After sending 1 MiB, a writer thus waits until its peer has read 256 KiB.
 #[derive(Clone)]
 pub(crate) struct Socket {
     pub family: Family,
@@ -131,6 +136,8 @@ impl Socket {
     }
 
     /// Returns up to `limit` bytes of the stream without consuming them, or none at its end.
+    ///
+    /// Data comes before an error: after `ab` and a reset, reads give `ab`, `ECONNRESET`, and then the end.
     pub fn peek(&mut self, limit: usize) -> nix::Result<Vec<u8>> {
         if !self.bytes.is_empty() || self.peer_has_finished {
             let count = limit.min(self.bytes.len());
