@@ -172,7 +172,7 @@ fn check_without_log(
 ) -> PartitionReport {
     let by_zones = zones(partition);
     let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
-    match by_zones {
+    let contradiction = match by_zones {
         Zones::Order(order) => {
             let replayed = replay(&mut machine, &partition.steps, &order);
             assert!(
@@ -188,39 +188,25 @@ fn check_without_log(
                     certified: false,
                 };
             }
+            None
         }
-        Zones::Contradiction(contradiction) => {
-            let certified = confirm_by_search(partition, &contradiction, budget);
-            assert_ne!(
-                certified,
-                Some(false),
-                "a search disproved {contradiction:?}"
-            );
-            return PartitionReport {
-                answer: PartitionVerdict::NotLinearizable(Some(contradiction)),
-                method: Method::Zones,
-                log: None,
-                steps: 0,
-                certified: certified == Some(true),
-            };
-        }
-        Zones::Inapplicable => {
-            if let Some(contradiction) = refute_unique_writes(partition) {
-                let certified = confirm_by_search(partition, &contradiction, budget);
-                assert_ne!(
-                    certified,
-                    Some(false),
-                    "a search disproved {contradiction:?}"
-                );
-                return PartitionReport {
-                    answer: PartitionVerdict::NotLinearizable(Some(contradiction)),
-                    method: Method::Zones,
-                    log: None,
-                    steps: 0,
-                    certified: certified == Some(true),
-                };
-            }
-        }
+        Zones::Contradiction(contradiction) => Some(contradiction),
+        Zones::Inapplicable => refute_unique_writes(partition),
+    };
+    if let Some(contradiction) = contradiction {
+        let certified = confirm_by_search(partition, &contradiction, budget);
+        assert_ne!(
+            certified,
+            Some(false),
+            "a search disproved {contradiction:?}"
+        );
+        return PartitionReport {
+            answer: PartitionVerdict::NotLinearizable(Some(contradiction)),
+            method: Method::Zones,
+            log: None,
+            steps: 0,
+            certified: certified == Some(true),
+        };
     }
     if algorithms == Algorithms::FastPaths {
         return PartitionReport::needs_search();

@@ -11,7 +11,7 @@ use crate::checker::breadth_first::{Remember, SearchResult, search};
 use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
 use crate::checker::depth_first::depth_first;
-use crate::checker::machine::SpecMachine;
+use crate::checker::machine::{Machine, SpecMachine};
 use crate::checker::online::OnlineChecker;
 use crate::checker::online::tests::replayed;
 use crate::checker::partition::{
@@ -279,49 +279,7 @@ fn check_all_algorithms(
         }
     }
 
-    // Zones, which may be inapplicable.
-    let by_zones = zones(&partition);
-    match &by_zones {
-        Zones::Order(order) => {
-            prop_assert!(
-                expected_verdict,
-                "zones accepted a non-linearizable history"
-            );
-            prop_assert_eq!(replay(&mut machine, steps, order), Ok(()));
-            seen.zones[0] += 1;
-        }
-        Zones::Contradiction(contradiction) => {
-            prop_assert!(
-                !expected_verdict,
-                "zones reported {:?} in a linearizable history",
-                contradiction
-            );
-            let certified = confirm_by_search(&partition, contradiction, budget);
-            prop_assert_ne!(
-                certified,
-                Some(false),
-                "a search disproved {:?}",
-                contradiction
-            );
-            seen.certified += u32::from(certified == Some(true));
-            seen.zones[1] += 1;
-        }
-        Zones::Inapplicable => seen.zones[2] += 1,
-    }
-
-    // Zones restricted to the values that are written once.
-    if let Some(contradiction) = refute_unique_writes(&partition) {
-        prop_assert!(
-            !expected_verdict,
-            "a restriction reported {:?} in a linearizable history",
-            contradiction
-        );
-        prop_assert_ne!(
-            confirm_by_search(&partition, &contradiction, budget),
-            Some(false)
-        );
-        seen.refuted += 1;
-    }
+    check_zones(&partition, &mut machine, expected_verdict, seen)?;
 
     // Replay accepts the brute-force order, and accepts no order of a non-linearizable history.
     let place_of = |id: u32| {
@@ -397,6 +355,59 @@ fn check_all_algorithms(
     )
 }
 
+fn check_zones(
+    partition: &Partition<'_>,
+    machine: &mut impl Machine,
+    expected_verdict: bool,
+    seen: &mut Seen,
+) -> Result<(), TestCaseError> {
+    let (steps, budget) = (&partition.steps, Budget::default());
+    // Zones, which may be inapplicable.
+    let by_zones = zones(partition);
+    match &by_zones {
+        Zones::Order(order) => {
+            prop_assert!(
+                expected_verdict,
+                "zones accepted a non-linearizable history"
+            );
+            prop_assert_eq!(replay(machine, steps, order), Ok(()));
+            seen.zones[0] += 1;
+        }
+        Zones::Contradiction(contradiction) => {
+            prop_assert!(
+                !expected_verdict,
+                "zones reported {:?} in a linearizable history",
+                contradiction
+            );
+            let certified = confirm_by_search(partition, contradiction, budget);
+            prop_assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {:?}",
+                contradiction
+            );
+            seen.certified += u32::from(certified == Some(true));
+            seen.zones[1] += 1;
+        }
+        Zones::Inapplicable => seen.zones[2] += 1,
+    }
+
+    // Zones restricted to the values that are written once.
+    if let Some(contradiction) = refute_unique_writes(partition) {
+        prop_assert!(
+            !expected_verdict,
+            "a restriction reported {:?} in a linearizable history",
+            contradiction
+        );
+        prop_assert_ne!(
+            confirm_by_search(partition, &contradiction, budget),
+            Some(false)
+        );
+        seen.refuted += 1;
+    }
+    Ok(())
+}
+
 /// Checks the same operations on a register with a non-nil initial value.
 fn check_with_initial_value(
     operations: &[TimedOperation],
@@ -413,50 +424,20 @@ fn check_with_initial_value(
         &mut ValueRenumbering::default(),
     );
     let Partition { steps, events, .. } = &partition;
-    let found = search(
-        &mut RegisterMachine::new(&partition),
-        steps,
-        events,
-        Remember::Verdict,
-        Budget::default(),
-    );
+    let (machine, budget) = (|| RegisterMachine::new(&partition), Budget::default());
+    let found = search(&mut machine(), steps, events, Remember::Verdict, budget);
     prop_assert_eq!(
         matches!(found, SearchResult::Linearizable { .. }),
         expected_verdict,
         "{:?} with an initial value",
         found
     );
-    match zones(&partition) {
-        Zones::Order(order) => {
-            prop_assert!(
-                expected_verdict,
-                "zones accepted a non-linearizable history"
-            );
-            prop_assert_eq!(
-                replay(&mut RegisterMachine::new(&partition), steps, &order),
-                Ok(())
-            );
-        }
-        Zones::Contradiction(contradiction) => {
-            prop_assert!(
-                !expected_verdict,
-                "zones reported {:?} in a linearizable history",
-                contradiction
-            );
-            let certified = confirm_by_search(&partition, &contradiction, Budget::default());
-            prop_assert_ne!(
-                certified,
-                Some(false),
-                "a search disproved {:?}",
-                contradiction
-            );
-        }
-        Zones::Inapplicable => {}
-    }
-    prop_assert!(
-        !expected_verdict || refute_unique_writes(&partition).is_none(),
-        "with an initial value"
-    );
+    check_zones(
+        &partition,
+        &mut machine(),
+        expected_verdict,
+        &mut Seen::default(),
+    )?;
     let by_return = |id| {
         let ret = operations.iter().find(|one| one.id == id)?.ret;
         (ret != NEVER).then(|| LogPosition::new(ret, 0))
@@ -517,27 +498,24 @@ fn appends_agree_with_brute_force() {
     against_brute_force(Shape::Appends, scaled(60_000), 8);
 }
 
+/// Also asserts that zones decide most histories of this shape.
+fn zones_against_brute_force(shape: Shape) -> Seen {
+    let seen = against_brute_force(shape, scaled(60_000), 8);
+    let [accepted, rejected, inapplicable] = seen.zones;
+    assert!(accepted.min(rejected) > scaled(5_000), "{seen:?}");
+    assert!(inapplicable < scaled(6_000), "{seen:?}");
+    seen
+}
+
 #[test]
 fn unique_writes_agree_with_brute_force() {
-    let seen = against_brute_force(Shape::Unique, scaled(60_000), 8);
+    let seen = zones_against_brute_force(Shape::Unique);
     assert!(seen.certified > scaled(5_000), "{seen:?}");
-    assert!(
-        seen.zones[0] > scaled(5_000)
-            && seen.zones[1] > scaled(5_000)
-            && seen.zones[2] < scaled(6_000),
-        "{seen:?}"
-    );
 }
 
 #[test]
 fn unique_appends_agree_with_brute_force() {
-    let seen = against_brute_force(Shape::UniqueAppends, scaled(60_000), 8);
-    assert!(
-        seen.zones[0] > scaled(5_000)
-            && seen.zones[1] > scaled(5_000)
-            && seen.zones[2] < scaled(6_000),
-        "{seen:?}"
-    );
+    zones_against_brute_force(Shape::UniqueAppends);
 }
 
 /// These histories are too large for brute force, so the two machines, the searches and zones are
@@ -576,33 +554,18 @@ fn machines_and_zones_agree_on_larger_histories() {
         let partition =
             KeyIndex::new(&history).partition(&history, 0, &mut ValueRenumbering::default());
         let Partition { steps, events, .. } = &partition;
-        let look_ahead = search(
-            &mut RegisterMachine::new(&partition),
-            steps,
-            events,
-            Remember::Verdict,
-            Budget::default(),
-        );
+        let (machine, budget) = (|| RegisterMachine::new(&partition), Budget::default());
+        let look_ahead = search(&mut machine(), steps, events, Remember::Verdict, budget);
         let exact = search(
             &mut ExactMachine::new(&partition),
             steps,
             events,
             Remember::Verdict,
-            Budget::default(),
+            budget,
         );
         assert_eq!(look_ahead, exact, "seed {seed}");
-        let deep = depth_first(
-            &mut RegisterMachine::new(&partition),
-            steps,
-            events,
-            Budget::default(),
-        );
-        let shared = search_portfolio(
-            &mut RegisterMachine::new(&partition),
-            steps,
-            events,
-            Budget::default(),
-        );
+        let deep = depth_first(&mut machine(), steps, events, budget);
+        let shared = search_portfolio(&mut machine(), steps, events, budget);
         for ending in [&deep, &shared.ending] {
             match (ending, &look_ahead) {
                 (
@@ -620,7 +583,7 @@ fn machines_and_zones_agree_on_larger_histories() {
             }
         }
         if let SearchResult::Linearizable { order } = &deep {
-            let replayed = replay(&mut RegisterMachine::new(&partition), steps, order);
+            let replayed = replay(&mut machine(), steps, order);
             assert_eq!(replayed, Ok(()), "seed {seed}");
         }
         let linearizable = matches!(look_ahead, SearchResult::Linearizable { .. });
