@@ -4,6 +4,15 @@
 //! deletion is applied and no read is served. A leader therefore keeps at most [`ALLOWANCE_BYTES`] in
 //! flight, unless it and a quorum hold more [room](super::storage::room). It asks for room when that
 //! limit holds a command back, and refuses a command for which no quorum can get it.
+//!
+//! For example, leader r1 of three voters gets a command of 40 KiB, with an allowance of 16 KiB:
+//!
+//! | event | room of r1, r2, r3 (KiB) | limit (KiB) |
+//! |---|---|---|
+//! | The command waits. r1 asks all for 48 KiB, the next multiple of the allowance. | 0, 0, 0 | 16 |
+//! | r1's store holds the room. | 48, 0, 0 | 16 |
+//! | r2 reports its room, and r1 proposes the command. | 48, 48, 0 | 48 |
+//! | The request expires, and r1 forgets the reports. | 48, 0, 0 | 16 |
 
 use synod_assert::{Limit, limit};
 
@@ -26,6 +35,15 @@ const BATCH_HEADER_BYTES: u64 = 1 << 10;
 /// Fixed: short runs reach it.
 const LIFETIME_TIMEOUTS: u64 = 4;
 
+/// The state behind the *limit*, which is the proposer's `max_bytes`.
+///
+/// Invariants:
+/// - Unless `is_enabled`, the limit is `usize::MAX` and nothing is `wanted`.
+/// - Otherwise the limit is at least the allowance, and exceeds it only while room is `wanted`.
+/// - Only a leader wants room, and at most [`ROOM_MAX_BYTES`].
+///
+/// The bytes in flight can exceed the limit: it may fall after a proposal, and a new leader must
+/// propose whatever phase 1 has recovered.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct FlowControl {
     /// Whether a store reports room. Otherwise nothing is limited.
@@ -109,11 +127,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Whether a value of `bytes` is larger than any batch, as only a prepared one can be.
     #[inline]
     fn is_oversized(&self, bytes: u64) -> bool {
-        bytes
-            > ALLOWANCE_BYTES
-                .get()
-                .max(self.core.config.batch_bytes.into())
-                + BATCH_HEADER_BYTES
+        let batch_bytes = self.core.config.batch_bytes.into();
+        bytes > ALLOWANCE_BYTES.get().max(batch_bytes) + BATCH_HEADER_BYTES
     }
 
     /// Whether this replica must not log a peer's `value` yet. It then asks its store for room. A
@@ -147,19 +162,31 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Makes this leader ask itself and its peers for room for `bytes`.
     pub(super) fn want_room(&mut self, now: Mono, bytes: u64) {
+        contract!(
+            self.core.probe,
+            RoomNeedsFlowControl,
+            self.flow.is_enabled,
+            "room for {bytes} bytes is wanted, but no store reports room"
+        );
         let bytes = bytes
             .next_multiple_of(ALLOWANCE_BYTES.apply())
             .min(ROOM_MAX_BYTES);
-        let earlier = self
-            .flow
-            .wanted
-            .replace((bytes, now + self.room_lifetime()));
+        let until = now + self.room_lifetime();
+        let earlier = self.flow.wanted.replace((bytes, until));
+        // A request for 48 KiB covers a later one for 32 KiB, which can wait for the next heartbeat.
         if earlier.is_none_or(|(earlier, _)| earlier < bytes) {
             self.request_room(now, bytes);
         }
     }
 
-    fn request_room(&mut self, now: Mono, bytes: u64) {
+    pub(super) fn request_room(&mut self, now: Mono, bytes: u64) {
+        let wanted = self.flow.wanted.map(|(bytes, _)| bytes);
+        contract!(
+            self.core.probe,
+            RequestedRoomIsWanted,
+            wanted == Some(bytes),
+            "room for {bytes} bytes is requested, but {wanted:?} is wanted"
+        );
         self.ask_store(now, bytes);
         for peer in self.core.members.peer_set().ascending() {
             let answers = self.followers.answers(now, peer, &self.core);
@@ -217,6 +244,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return self.flow.own.report(now);
         }
         let mut report = self.flow.peers.of(node);
+        // A peer that is low on space has given up its room, whatever it reported before.
         if self.peer_space.of(node).is_some() {
             report.held_bytes = 0;
         }
@@ -230,19 +258,24 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         passes(&self.core.config.node) && self.core.members.quorum().is_reached(voters)
     }
 
+    /// Whether a quorum answers, but none can get room for `bytes`. A leader that is cut off from its
+    /// followers thus does not take their silence for full disks.
     fn is_room_refused(&self, now: Mono, bytes: u64) -> bool {
         let bytes = bytes.next_multiple_of(ALLOWANCE_BYTES.get());
         self.has_quorum_with(now, |_| true)
-            && !self.has_quorum_with(now, |it| bytes < it.refused_bytes)
+            && !self.has_quorum_with(now, |room| bytes < room.refused_bytes)
     }
 
     /// Sets the limit of the bytes in flight to the most room that this leader and a quorum hold.
+    ///
+    /// If the leader holds 64 KiB and its followers 48 and 0, that is 48 KiB. If it holds 32 and both
+    /// followers 64, it is 32 KiB, because the leader logs every value.
     pub(super) fn update_limit(&mut self, now: Mono) {
         if self.flow.wanted.is_some() {
             let nodes = self.answering_voters(now).chain([self.core.config.node]);
             let held = nodes.map(|node| self.room_of(now, node).held_bytes);
             let most = held
-                .filter(|bytes| self.has_quorum_with(now, |it| it.held_bytes >= *bytes))
+                .filter(|bytes| self.has_quorum_with(now, |room| room.held_bytes >= *bytes))
                 .max();
             self.core.proposer.max_bytes = most.unwrap_or(0).max(ALLOWANCE_BYTES.get()) as usize;
         }
@@ -252,7 +285,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[cold]
     pub(super) fn await_room(&mut self, now: Mono, bytes: usize, fx: &mut Effects) {
         let limit = self.core.proposer.max_bytes;
-        self.want_room(now, if bytes > limit { bytes } else { 2 * limit } as u64);
+        // Under a limit of 16 KiB, a command of 40 KiB needs its own size. One of 1 KiB waits only for
+        // a full pipeline, so the limit doubles.
+        let wanted = if bytes > limit { bytes } else { 2 * limit };
+        self.want_room(now, wanted as u64);
         let shortage = self.cluster_shortage(now);
         let is_refused = self.is_room_refused(now, bytes as u64);
         let (proposer, config) = (&mut self.core.proposer, &self.core.config);
@@ -266,8 +302,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return;
         };
         let is_short = is_refused || shortage > Shortage::None;
-        let operation = first.operation.as_ref();
-        let is_deletion = operation.is_some_and(|(_, it)| self.executor.machine().frees_space(it));
+        let (operation, machine) = (first.operation.as_ref(), self.executor.machine());
+        let is_deletion = operation.is_some_and(|(_, operation)| machine.frees_space(operation));
         if is_short && is_deletion && bytes <= config.batch_bytes as usize {
             // Nothing else can end the shortage.
             proposer.max_bytes = bytes;

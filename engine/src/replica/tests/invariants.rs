@@ -307,3 +307,15 @@ fn reporting_a_future_session_as_gone_fails_an_assertion() {
     };
     replica.on_request(CLOCKS, ClientAddr(1), write, &mut fx);
 }
+
+#[test]
+#[should_panic(expected = "contract RoomNeedsFlowControl")]
+fn wanting_room_without_a_store_fails_an_assertion() {
+    check_after(|replica| replica.want_room(NOW, 1));
+}
+
+#[test]
+#[should_panic(expected = "contract RequestedRoomIsWanted")]
+fn requesting_unwanted_room_fails_an_assertion() {
+    check_after(|replica| replica.request_room(NOW, 1));
+}
