@@ -319,37 +319,19 @@ fn invalid_frames_are_dropped_and_counted() {
         }
     );
     host.boot();
-    assert_eq!(host.deliver_catch_up(9, 0, 0, 4).stale, 0);
-    assert_eq!(
-        host.deliver_catch_up(9, 0, 0, 3).stale,
-        1,
-        "earlier incarnation"
-    );
-    assert_eq!(
-        host.deliver_catch_up(9, 2, 2, 3).stale,
-        1,
-        "incarnations are tracked per peer"
-    );
-    assert_eq!(
-        host.deliver_catch_up(8, 0, 0, 4).misdirected,
-        1,
-        "another cluster"
-    );
-    assert_eq!(
-        host.deliver_catch_up(9, 2, 0, 4).misdirected,
-        2,
-        "sender differs from the connection's peer"
-    );
-    assert_eq!(
-        host.deliver_catch_up(9, 1, 1, 4).misdirected,
-        3,
-        "from itself"
-    );
-    assert_eq!(
-        host.deliver_catch_up(9, 3, 3, 4).misdirected,
-        4,
-        "from a non-member"
-    );
+    // The counts of stale and of misdirected frames accumulate.
+    for ((cluster, sender, from, incarnation), expected, why) in [
+        ((9, 0, 0, 4), (0, 0), "valid"),
+        ((9, 0, 0, 3), (1, 0), "earlier incarnation"),
+        ((9, 2, 2, 3), (1, 0), "incarnations are tracked per peer"),
+        ((8, 0, 0, 4), (1, 1), "another cluster"),
+        ((9, 2, 0, 4), (1, 2), "sender is not the connection's peer"),
+        ((9, 1, 1, 4), (1, 3), "from itself"),
+        ((9, 3, 3, 4), (1, 4), "from a non-member"),
+    ] {
+        let drops = host.deliver_catch_up(cluster, sender, from, incarnation);
+        assert_eq!((drops.stale, drops.misdirected), expected, "{why}");
+    }
     let request =
         request::encode_request(&mut Vec::new(), CLUSTER, &Request::Register { nonce: 1 });
     host.step(Input::Message {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::{Duration, Instant};
 
 use synod_engine::ids::CommandPosition;
 use synod_engine::state_machine::StateMachine;
@@ -14,6 +13,7 @@ use synod_host::{
     NodeStatus,
 };
 
+pub use crate::platform::eventually;
 use crate::platform::reserve_ports;
 
 /// Each write adds 1 and returns the sum. A read returns the sum, padded to as many KiB as the read
@@ -54,17 +54,6 @@ pub fn name(text: &str) -> NodeName {
 /// node restarts.
 pub fn free_address() -> Address {
     SocketAddr::from(([127, 0, 0, 1], reserve_ports(20_000..30_000, 1))).into()
-}
-
-pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !holds() {
-        assert!(
-            started.elapsed() < Duration::from_secs(60),
-            "never happened: {what}"
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
 }
 
 pub fn add(client: &Client) -> u64 {

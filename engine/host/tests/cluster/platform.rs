@@ -2,6 +2,7 @@
 
 use std::net::{TcpStream, UdpSocket};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 /// Ends the test here if it has passed under `synod run`.
 ///
@@ -58,4 +59,16 @@ pub fn reserve_ports(range: std::ops::Range<u16>, count: u16) -> u16 {
         .step_by(count.into())
         .find(reserve)
         .expect("a free port")
+}
+
+/// Waits until the condition `holds`, for at most a minute of real or simulated time.
+pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let started = Instant::now();
+    while !holds() {
+        assert!(
+            started.elapsed() < Duration::from_secs(60),
+            "never happened: {what}"
+        );
+        std::thread::sleep(Duration::from_millis(20));
+    }
 }

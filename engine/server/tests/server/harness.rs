@@ -4,27 +4,17 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 use serde_json::Value;
 
+pub use crate::platform::eventually;
 use crate::platform::reserve_ports;
 
 /// Returns the first of three free ports, below the ephemeral range even with the offsets of `dev`.
 pub fn free_port() -> u16 {
     reserve_ports(10_000..12_700, 3)
-}
-
-pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !holds() {
-        assert!(
-            started.elapsed() < Duration::from_secs(60),
-            "never happened: {what}"
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
 }
 
 /// The variable with the path of a released `synod-kv`, which the tests then run instead.

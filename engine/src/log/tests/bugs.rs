@@ -17,7 +17,11 @@ use crate::log::tests::host::{
 use crate::probe::{BugInjector, FullProbe};
 
 /// Whether any of 3,000 random runs of a store with `bug` violates the model.
-fn is_detected(bug: Bug, faults: bool) -> bool {
+pub(super) fn is_detected(
+    bug: Bug,
+    faults: bool,
+    new_host: fn(u64, BugInjector) -> Host<BugInjector>,
+) -> bool {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let strategy = (any::<u64>(), steps_with_snapshots(faults));
     (0..3000).any(|_| {
@@ -25,12 +29,8 @@ fn is_detected(bug: Bug, faults: bool) -> bool {
             .new_tree(&mut runner)
             .expect("the strategy has no filter")
             .current();
-        let random_run = std::panic::AssertUnwindSafe(|| {
-            run(
-                &mut host_with_large_blocks(seed, BugInjector::new(Some(bug))),
-                &steps,
-            )
-        });
+        let mut host = new_host(seed, BugInjector::new(Some(bug)));
+        let random_run = std::panic::AssertUnwindSafe(|| run(&mut host, &steps));
         std::panic::catch_unwind(random_run).is_err()
     })
 }
@@ -58,7 +58,7 @@ fn random_runs_detect_the_injected_storage_bugs() {
     ];
     let missed: Vec<_> = bugs
         .into_iter()
-        .filter(|(bug, faults)| !is_detected(*bug, *faults))
+        .filter(|(bug, faults)| !is_detected(*bug, *faults, host_with_large_blocks))
         .collect();
     assert_eq!(missed, []);
 }
@@ -86,55 +86,26 @@ fn with_bit_flipped(
     files
 }
 
-/// Returns the files of a node that wrote one group in its first boot and two in its second, and
-/// the number of records in them.
-fn three_groups() -> (Vec<(FileName, Vec<u8>)>, usize) {
+#[test]
+fn corrupt_group_is_detected_unless_a_bug_is_injected() {
+    // The second boot's segment has a group of three sectors, and then the last group.
     let (disk, whole) = disk_after(1, &[Step::Settle, Step::Append(9), Step::Settle]);
-    (disk.image(), whole.records.len())
-}
-
-#[test]
-fn corrupt_last_group_is_detected_unless_the_bug_is_injected() {
-    let (files, count) = three_groups();
-    // The last boot's segment has a group of three sectors, and then the last group.
+    let (files, count, segment) = (disk.image(), whole.records.len(), 2);
     let at = files
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
         .expect("each boot creates a segment");
-    let bad = with_bit_flipped(&files, at, 4 * SECTOR + 100);
-    assert_eq!(
-        boot(bad.clone()),
-        Err(Halt::LogDamaged {
-            segment: 2,
-            sector: 4
-        })
-    );
-    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::BitrotTailTakenAsTorn)));
-    assert_eq!(found.map(|found| found.records.len()), Ok(count - 1));
-}
-
-#[test]
-fn corrupt_earlier_group_is_detected_unless_a_bug_is_injected() {
-    let (files, count) = three_groups();
-    let at = files
-        .iter()
-        .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot creates a segment");
-    let bad = with_bit_flipped(&files, at, 2 * SECTOR + 100);
-    assert_eq!(
-        boot(bad.clone()),
-        Err(Halt::LogDamaged {
-            segment: 2,
-            sector: 2
-        })
-    );
-    let found = boot_with_probe(
-        bad.clone(),
-        BugInjector::new(Some(Bug::MidlogCorruptionIsTail)),
-    );
-    assert_eq!(found.map(|found| found.records.len()), Ok(count - 2));
-    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::FaultyEntrySaysAbsent)));
-    assert_eq!(found.map(|found| found.records.len()), Ok(count - 1));
+    for (sector, bug, lost) in [
+        (4, Bug::BitrotTailTakenAsTorn, 1),
+        (2, Bug::MidlogCorruptionIsTail, 2),
+        (2, Bug::FaultyEntrySaysAbsent, 1),
+    ] {
+        let bad = with_bit_flipped(&files, at, sector as usize * SECTOR + 100);
+        assert_eq!(boot(bad.clone()), Err(Halt::LogDamaged { segment, sector }));
+        let found = boot_with_probe(bad, BugInjector::new(Some(bug)));
+        let records = found.map(|found| found.records.len());
+        assert_eq!(records, Ok(count - lost), "{bug:?}");
+    }
 }
 
 #[test]

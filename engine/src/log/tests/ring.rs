@@ -1,7 +1,6 @@
 //! Tests of the behaviour that only a ring has: its costs, laps, redundancy and space.
 
 use proptest::prelude::*;
-use proptest::strategy::ValueTree;
 use synod_port::files::{DiskError, DiskOp, FileName};
 
 use super::corruption::example_steps;
@@ -349,19 +348,8 @@ fn host_without_memory_operations_halts() {
 
 #[test]
 fn random_runs_detect_the_injected_crash_bugs() {
-    let is_detected = |bug| {
-        let mut runner = proptest::test_runner::TestRunner::deterministic();
-        let strategy = (any::<u64>(), steps_with_snapshots(true));
-        (0..3000).any(|_| {
-            let (seed, steps) = strategy
-                .new_tree(&mut runner)
-                .expect("the strategy has no filter")
-                .current();
-            let mut host = new_host(ring_of(8), seed, BugInjector::new(Some(bug)));
-            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run(&mut host, &steps)))
-                .is_err()
-        })
-    };
+    let ring_host = |seed, probe| new_host(ring_of(8), seed, probe);
+    let is_detected = |bug| super::bugs::is_detected(bug, true, ring_host);
     let bugs = [
         Bug::PmemNoFenceBeforeSwitch,
         Bug::PmemUnalignedSwitch,
