@@ -9,7 +9,7 @@ use crate::aliases::COUNTERS;
 use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint_of_run;
-use crate::internal::reach::is_overlap_key;
+use crate::internal::Family;
 use crate::record::{RunRecord, Verdict};
 
 /// A feature of all failing runs is reported if at most this percentage of passing runs have it.
@@ -70,7 +70,7 @@ impl RunGroup {
         self.runs += 1;
         let occurrences = record.faults.iter().chain(&record.milestones);
         for (name, _) in occurrences.filter(|(name, times)| {
-            **times > 0 && !FaultEntry::is_key(name) && !is_overlap_key(name)
+            **times > 0 && !FaultEntry::is_key(name) && Family::of(name) != Family::Overlap
         }) {
             *entry(&mut self.occurrences, name) += 1;
         }

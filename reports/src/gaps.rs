@@ -2,12 +2,11 @@
 //! to be reported as vacuous.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use crate::aliases::{COUNTERS, SCENARIOS};
 use crate::fault_entry::FaultEntry;
-use crate::internal::reach::is_reach_key;
-use crate::markers::{ALWAYS, SOMETIMES};
+use crate::internal::Family::{self, Always, Sometimes};
 use crate::summary::{Summary, SweepOutcome, VACUITY_RUNS_MIN};
 use crate::table::count;
 
@@ -27,8 +26,8 @@ struct Gap<'a> {
 /// entries without effect, if there are any. The engine's warnings follow.
 pub(crate) fn notes(summary: &Summary) -> Vec<String> {
     let assertions = [
-        never_held(summary, SOMETIMES, "`sometimes` assertions that never held"),
-        never_held(summary, ALWAYS, "`always` assertions that no run reached"),
+        never_held(summary, Sometimes, "`sometimes` assertions that never held"),
+        never_held(summary, Always, "`always` assertions that no run reached"),
     ];
     assertions
         .into_iter()
@@ -38,12 +37,21 @@ pub(crate) fn notes(summary: &Summary) -> Vec<String> {
         .collect()
 }
 
-fn never_held(summary: &Summary, prefix: &str, title: &str) -> Option<String> {
-    let counts = summary.scenarios.values().flat_map(|it| &it.milestones);
-    let is_unheld = |key: &&String| summary.milestones.get(*key).is_none_or(|runs| *runs == 0);
-    let unheld = counts.map(|(key, _)| key).filter(is_unheld);
-    let names = unheld.filter_map(|key| Some(format!("`{}`", key.strip_prefix(prefix)?)));
-    let names = Vec::from_iter(BTreeSet::from_iter(names));
+/// Returns each assertion of `family` that a scenario knows, with the number of runs in which it held.
+pub(crate) fn assertions(summary: &Summary, family: Family) -> BTreeMap<&str, u64> {
+    let scenarios = summary.scenarios.values();
+    let known = scenarios.flat_map(|totals| family.counts(&totals.milestones));
+    let mut runs = BTreeMap::new();
+    runs.extend(known.map(|(name, _)| (name, 0)));
+    runs.extend(family.counts(&summary.milestones));
+    runs
+}
+
+fn never_held(summary: &Summary, family: Family, title: &str) -> Option<String> {
+    let mut unheld = assertions(summary, family);
+    unheld.retain(|_, runs| *runs == 0);
+    let mut names = Vec::from_iter(unheld.keys().map(|name| format!("`{name}`")));
+    names.sort();
     (!names.is_empty()).then(|| format!("{title}: {}", names.join(", ")))
 }
 
@@ -62,12 +70,8 @@ fn unmet(summary: &Summary) -> Vec<String> {
             scenario: SCENARIOS.shown(scenario),
             runs,
         };
-        let unreached = totals.milestones.iter().filter(|(name, runs)| {
-            **runs == 0
-                && !name.starts_with(SOMETIMES)
-                && !name.starts_with(ALWAYS)
-                && !is_reach_key(name)
-        });
+        let own = Family::Milestone.counts(&totals.milestones);
+        let unreached = own.filter(|(_, runs)| *runs == 0);
         milestones.extend(unreached.map(|(name, _)| gap(name, totals.runs)));
         let idle = totals.planned.iter().filter(|(key, runs)| {
             FaultEntry::is_key(key)

@@ -1,8 +1,10 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 pub mod command;
+mod family;
 pub mod reach;
 
+pub use self::family::Family;
 use crate::correlation::FailureCorrelations;
 use crate::summary::Failure;
 use crate::triage::{self, Issue, SweepDescription};

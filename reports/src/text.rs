@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES, SCENARIOS, run_name};
 use crate::coverage::Coverage;
 use crate::fault_entry::FaultEntry;
+use crate::internal::Family;
 use crate::internal::reach::is_reach_key;
 use crate::interval::upper95;
 use crate::latency::LatencyPercentiles;
@@ -158,8 +159,7 @@ pub fn totals(summary: &Summary) -> String {
         lines.push(format!("  faults: {}", counts(&summary.faults, COUNTERS)));
     }
     let mut milestones = summary.milestones.clone();
-    milestones
-        .retain(|key, _| !key.starts_with(crate::markers::LOGGED_ERROR) && !is_reach_key(key));
+    milestones.retain(|key, _| Family::of(key) != Family::LoggedError && !is_reach_key(key));
     if !milestones.is_empty() {
         lines.push(format!(
             "  milestones (runs): {}",

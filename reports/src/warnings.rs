@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::internal::Family;
 use crate::table::count;
 
 /// The key that counts the next indexes which were not above their match index.
@@ -49,11 +50,7 @@ const REPLIES_MAX: usize = 12;
 
 /// Returns a line for each warning in `milestones`, whose values count the noun `unit`.
 pub fn lines(milestones: &BTreeMap<String, u64>, unit: &str) -> impl Iterator<Item = String> {
-    let mut replies = Vec::from_iter(
-        milestones
-            .iter()
-            .filter_map(|(key, runs)| Some((key.strip_prefix(UNRECOGNISED_REPLY)?, *runs))),
-    );
+    let mut replies = Vec::from_iter(Family::UnrecognisedReply.counts(milestones));
     replies.sort_by_key(|(_, runs)| std::cmp::Reverse(*runs));
     let replies = replies.into_iter().take(REPLIES_MAX).map(|(reply, runs)| {
         format!(

@@ -1,53 +1,37 @@
 //! The knobs that a sweep has reached, and the situations that have overlapped in its runs.
-//!
-//! Both travel among the milestones of a run.
 
+use crate::internal::Family;
 use crate::summary::Summary;
 use crate::table::{grouped, plain};
-
-/// The prefix of the number of steps that reached a drawn knob.
-pub const KNOB: &str = "knob:";
-const OVERLAP: &str = "overlap:";
 
 pub(crate) const KNOB_HEADING: [&str; 2] = ["drawn knob", "runs that reached it"];
 
 /// Returns the key that marks a run in which two situations overlapped. With equal names, it marks the one situation.
 #[must_use]
 pub fn overlap_key(one: &str, other: &str) -> String {
-    format!("{OVERLAP}{}+{}", one.min(other), one.max(other))
+    Family::Overlap.key(&format!("{}+{}", one.min(other), one.max(other)))
 }
 
 /// Returns whether a milestone's `key` is that of a knob or an overlap.
 #[must_use]
 pub fn is_reach_key(key: &str) -> bool {
-    key.starts_with(KNOB) || is_overlap_key(key)
-}
-
-pub(crate) fn is_overlap_key(key: &str) -> bool {
-    key.starts_with(OVERLAP)
+    matches!(Family::of(key), Family::Knob | Family::Overlap)
 }
 
 /// Returns a row for each knob that a run has drawn, the least reached first.
 pub(crate) fn knob_rows(summary: &Summary) -> Vec<Vec<String>> {
-    let mut knobs = Vec::from_iter(
-        summary
-            .milestones
-            .iter()
-            .filter_map(|(key, runs)| Some((*runs, key.strip_prefix(KNOB)?))),
-    );
-    knobs.sort_unstable();
+    let mut knobs = Vec::from_iter(Family::Knob.counts(&summary.milestones));
+    knobs.sort_by_key(|(_, runs)| *runs);
     knobs
         .into_iter()
-        .map(|(runs, name)| vec![name.to_owned(), grouped(runs)])
+        .map(|(name, runs)| vec![name.to_owned(), grouped(runs)])
         .collect()
 }
 
 /// Renders the number of runs for each pair of the situations that occurred, and names the pairs without a run.
 pub(crate) fn overlap_table(summary: &Summary) -> String {
-    let pairs = summary
-        .milestones
-        .keys()
-        .filter_map(|key| key.strip_prefix(OVERLAP)?.split_once('+'));
+    let overlaps = Family::Overlap.counts(&summary.milestones);
+    let pairs = overlaps.filter_map(|(pair, _)| pair.split_once('+'));
     let names = Vec::from_iter(
         pairs
             .filter(|(one, other)| one == other)

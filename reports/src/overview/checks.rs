@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Overview;
 use super::markup::{Limits, sentence, table, text};
 use crate::aliases::CHECKS;
-use crate::markers::{ALWAYS, SOMETIMES, violated_assertion};
+use crate::gaps;
+use crate::internal::Family;
+use crate::markers::violated_assertion;
 use crate::summary::Failure;
 use crate::table::count;
 use crate::text::missing_input;
@@ -162,38 +164,27 @@ fn checks(overview: &Overview<'_>) -> Vec<Row> {
 fn assertions(overview: &Overview<'_>) -> Vec<Row> {
     let summary = overview.summary;
     let failed = failed(overview, |it| violated_assertion(&it.check, &it.message));
-    let keys: BTreeSet<_> = summary
-        .scenarios
-        .values()
-        .flat_map(|it| it.milestones.keys())
-        .collect();
-    let row = |key: &String| {
-        let name = match key.strip_prefix(ALWAYS) {
-            Some(name) if failed.contains_key(name) => return None,
-            Some(name) => format!("always: {name}"),
-            None => format!("sometimes: {}", key.strip_prefix(SOMETIMES)?),
-        };
-        Some(match summary.milestones.get(key).copied().unwrap_or(0) {
-            0 if key.starts_with(ALWAYS) => {
-                (State::NeverExercised, name, "no run reached it".to_owned())
-            }
-            0 => (
-                State::NeverExercised,
-                name,
-                "its condition was true in no run".to_owned(),
-            ),
-            runs => (
-                State::Held,
-                name,
-                format!("its condition was true in {}", count(runs, "run")),
-            ),
-        })
-    };
-    let violation = |(name, (state, evidence)): (&&str, &(State, String))| {
-        (*state, format!("always: {name}"), evidence.clone())
-    };
-    keys.into_iter()
-        .filter_map(row)
-        .chain(failed.iter().map(violation))
-        .collect()
+    let mut rows = Vec::new();
+    for (family, kind, gap) in [
+        (Family::Always, "always", "no run reached it"),
+        (
+            Family::Sometimes,
+            "sometimes",
+            "its condition was true in no run",
+        ),
+    ] {
+        for (name, runs) in gaps::assertions(summary, family) {
+            let held = format!("its condition was true in {}", count(runs, "run"));
+            let (state, evidence) = match runs {
+                _ if family == Family::Always && failed.contains_key(name) => continue,
+                0 => (State::NeverExercised, gap.to_owned()),
+                _ => (State::Held, held),
+            };
+            rows.push((state, format!("{kind}: {name}"), evidence));
+        }
+    }
+    for (name, (state, evidence)) in failed {
+        rows.push((state, format!("always: {name}"), evidence));
+    }
+    rows
 }

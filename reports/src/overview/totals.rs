@@ -3,7 +3,7 @@
 use super::markup::{Limits, collapsed};
 use crate::aliases::SCENARIOS;
 use crate::fault_entry::FaultEntry;
-use crate::markers::LOGGED_ERROR;
+use crate::internal::Family;
 use crate::summary::{FailureRateBound, Summary};
 use crate::table::{bytes, count, duration, grouped, rounded};
 use crate::text::{idle_faults, undelivered_notes, vacuity};
@@ -31,12 +31,8 @@ pub(super) fn gaps(summary: &Summary, limits: Limits) -> String {
 
 /// Lists the templates of the error lines that a server has logged. The rarest come first.
 fn logged_errors(summary: &Summary, limits: Limits) -> String {
-    let mut errors = Vec::from_iter(
-        summary
-            .milestones
-            .iter()
-            .filter_map(|(key, runs)| Some((*runs, key.strip_prefix(LOGGED_ERROR)?))),
-    );
+    let logged = Family::LoggedError.counts(&summary.milestones);
+    let mut errors = Vec::from_iter(logged.map(|(template, runs)| (runs, template)));
     if errors.is_empty() {
         return String::new();
     }

@@ -6,7 +6,8 @@ use std::sync::LazyLock;
 use synod_adapter::assert::collector::{always_compiled_in, compiled_in};
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
-use synod_reports::markers::{ALWAYS, SOMETIMES, setting_key, violated_assertion};
+use synod_reports::internal::Family::{Always, Sometimes};
+use synod_reports::markers::{setting_key, violated_assertion};
 use synod_reports::record::RunRecord;
 use synod_reports::tally::check_and_message;
 use synod_scenario::plan::Plan;
@@ -15,8 +16,8 @@ use synod_scenario::plan::Plan;
 static COMPILED_IN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let program = std::env::current_exe().and_then(std::fs::read);
     let program = program.unwrap_or_default();
-    let sometimes = compiled_in(&program).map(|name| format!("{SOMETIMES}{name}"));
-    let always = always_compiled_in(&program).map(|name| format!("{ALWAYS}{name}"));
+    let sometimes = compiled_in(&program).map(|name| Sometimes.key(name));
+    let always = always_compiled_in(&program).map(|name| Always.key(name));
     sometimes.chain(always).collect()
 });
 
@@ -25,9 +26,9 @@ pub(crate) fn add_unreached_assertions(record: &mut RunRecord, subject: &dyn Sub
     let is_built_in = catalog::built_in().any(|it| it.name() == subject.name());
     let is_linked = subject.command().is_none() && !is_built_in;
     let linked = is_linked.then(|| &*COMPILED_IN).into_iter().flatten();
-    let declared = [(SOMETIMES, subject.sometimes()), (ALWAYS, subject.always())]
+    let declared = [(Sometimes, subject.sometimes()), (Always, subject.always())]
         .into_iter()
-        .flat_map(|(kind, names)| names.iter().map(move |name| format!("{kind}{name}")));
+        .flat_map(|(family, names)| names.iter().map(move |name| family.key(name)));
     add_unreached(record, linked.cloned().chain(declared));
 }
 
@@ -38,7 +39,7 @@ fn add_unreached(record: &mut RunRecord, keys: impl Iterator<Item = String>) {
     // An `always` that fails at its first evaluation has been reached, although it never held.
     let (check, message) = check_and_message(record);
     if let Some(name) = violated_assertion(check, message) {
-        let count = record.milestones.entry(format!("{ALWAYS}{name}"));
+        let count = record.milestones.entry(Always.key(name));
         count.and_modify(|count| *count = (*count).max(1));
     }
 }

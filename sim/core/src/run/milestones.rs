@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
-use synod_reports::internal::reach::KNOB;
-use synod_reports::markers::{ALWAYS, SOMETIMES};
+use synod_reports::internal::Family::{Always, Knob, Sometimes};
 use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX};
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::internal::planned_knobs;
@@ -33,8 +32,9 @@ impl<J: TestOracle> Run<J> {
             _ => self.world.milestones(milestone),
         };
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
-        let sometimes = self.world.sometimes().iter().map(|it| (SOMETIMES, it));
-        let assertions = sometimes.chain(self.world.always().iter().map(|it| (ALWAYS, it)));
+        let sometimes = self.world.sometimes().iter().map(|it| (Sometimes, it));
+        let assertions = sometimes.chain(self.world.always().iter().map(|it| (Always, it)));
+        let seen = self.world.observations().counts.iter();
         let warnings = [
             (LOW_NEXT_INDEX, self.world.low_next_indexes()),
             (LEADER_STALL, self.world.stalls().warnings),
@@ -43,9 +43,13 @@ impl<J: TestOracle> Run<J> {
         let warnings = warnings.into_iter().filter(|(_, times)| *times > 0);
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
-            .chain(assertions.map(|(kind, (name, held))| (format!("{kind}{name}"), *held)))
-            .chain(self.world.observations().markers.clone())
-            .chain(planned_knobs(&self.plan).map(|name| (format!("{KNOB}{name}"), 0)))
+            .chain(assertions.map(|(family, (name, held))| (family.key(name), *held)))
+            .chain(seen.flat_map(|(family, counts)| {
+                counts
+                    .iter()
+                    .map(|(name, count)| (family.key(name), *count))
+            }))
+            .chain(planned_knobs(&self.plan).map(|name| (Knob.key(name), 0)))
             .chain(self.world.situation_markers())
             .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()

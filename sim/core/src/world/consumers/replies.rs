@@ -6,6 +6,7 @@ use synod_adapter::internal::feed::{ConsumerOperation, ConsumerReply, Feed, Feed
 use synod_adapter::time::Span;
 use synod_check::internal::{Change, DeliverySource};
 use synod_check::trace::notice::Notice;
+use synod_reports::internal::Family;
 use synod_scenario::choices::PPM_CERTAIN;
 
 use super::consumer::{Activity, Consumer, tick};
@@ -99,12 +100,9 @@ fn keep_streaming(consumer: &mut Consumer, cluster: &mut DynCluster<'_>, pause: 
 }
 
 fn note_milestone(cluster: &mut DynCluster<'_>, name: &'static str) {
-    *cluster
-        .trackers
-        .observations
-        .markers
-        .entry(name.to_owned())
-        .or_default() += 1;
+    let counts = &mut cluster.trackers.observations.counts;
+    let milestones = counts.entry(Family::Milestone).or_default();
+    *milestones.entry(name.to_owned()).or_default() += 1;
 }
 
 fn receive(

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use synod_adapter::Node;
 use synod_adapter::assert::collector;
 use synod_adapter::internal::Observation;
-use synod_reports::markers::LOGGED_ERROR;
-use synod_reports::warnings::UNRECOGNISED_REPLY;
+use synod_reports::internal::Family;
 
 use super::Trackers;
 use crate::world::context::Context;
@@ -18,8 +17,8 @@ const LINES_MAX: usize = 32;
 pub(crate) struct ObservationTracker {
     /// The first error of the runner. It ends the run.
     pub runner_error: Option<String>,
-    /// Entries for the `milestones` of the run's record.
-    pub markers: BTreeMap<String, u64>,
+    /// Counts for the run's record. A family of lines has at most [`LINES_MAX`], each with the count 1.
+    pub counts: BTreeMap<Family, BTreeMap<String, u64>>,
     /// The reported values of each part of the replicas' local states.
     pub local_state: BTreeMap<String, BTreeMap<Node, String>>,
 }
@@ -30,8 +29,8 @@ impl Trackers {
         let seen = &mut self.observations;
         match observation {
             Observation::RunnerError(error) => _ = seen.runner_error.get_or_insert(error),
-            Observation::UnrecognisedReply(reply) => seen.mark(UNRECOGNISED_REPLY, &reply),
-            Observation::ErrorLine(line) => seen.mark(LOGGED_ERROR, &line),
+            Observation::UnrecognisedReply(reply) => seen.mark(Family::UnrecognisedReply, reply),
+            Observation::ErrorLine(line) => seen.mark(Family::LoggedError, line),
             Observation::IndefiniteReply => self.answers.on_reply(node, ctx.now),
             Observation::AssertionDeclared(kind, name) => self.sometimes.declare(kind, name),
             Observation::AssertionEvaluated(kind, name, result) => {
@@ -60,15 +59,10 @@ impl Trackers {
 }
 
 impl ObservationTracker {
-    fn mark(&mut self, kind: &str, line: &str) {
-        if self
-            .markers
-            .keys()
-            .filter(|key| key.starts_with(kind))
-            .count()
-            < LINES_MAX
-        {
-            self.markers.insert(format!("{kind}{line}"), 1);
+    fn mark(&mut self, family: Family, line: String) {
+        let lines = self.counts.entry(family).or_default();
+        if lines.len() < LINES_MAX {
+            lines.insert(line, 1);
         }
     }
 }

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 use synod_adapter::assert::internal::knobs;
 use synod_adapter::time::Instant;
-use synod_reports::internal::reach::{KNOB, overlap_key};
+use synod_reports::internal::Family;
+use synod_reports::internal::reach::overlap_key;
 
 use crate::world::cluster::DynCluster;
 use crate::world::counters::{Effect, Milestone};
@@ -149,7 +150,7 @@ impl SituationTracker {
         let reached = self
             .reached
             .iter()
-            .map(|(knob, steps)| (format!("{KNOB}{}", knobs()[*knob].name), *steps));
+            .map(|(knob, steps)| (Family::Knob.key(knobs()[*knob].name), *steps));
         let pairs =
             (0..SITUATIONS.len()).flat_map(|second| (0..=second).map(move |first| (first, second)));
         let pairs = pairs.filter(|(first, second)| self.overlaps[*first] & 1 << second != 0);
