@@ -27,7 +27,7 @@ pub use self::reworded::released_template;
 /// under test. The prefix is part of the fingerprint.
 pub const BEYOND_CONTRACT: &str = "beyond the contract: ";
 
-const NOTE: &str = " [note: ";
+pub(crate) const NOTE: &str = " [note: ";
 
 /// Appends a note about the circumstances of a failure. The note does not change the fingerprint.
 #[must_use]
@@ -126,8 +126,12 @@ pub fn normalise(message: &str) -> String {
         return format!("{BEYOND_CONTRACT}{}", normalise(rest));
     }
     let message = message.split_once(NOTE).map_or(message, |(text, _)| text);
+    without_values(without_fork(message))
+}
+
+pub(crate) fn without_values(text: &str) -> String {
     let mut words: Vec<String> = Vec::new();
-    let mut rest = without_fork(message).chars().peekable();
+    let mut rest = text.chars().peekable();
     while let Some(c) = rest.next() {
         let word = if c == '"' || c == '`' {
             for inner in rest.by_ref() {

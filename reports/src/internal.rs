@@ -1,11 +1,15 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 pub mod command;
+mod failure;
 mod family;
+mod message_reader;
 pub mod reach;
 
+pub use self::failure::FailureDetails;
 pub use self::family::Family;
 use crate::correlation::FailureCorrelations;
+use crate::page::model::Page;
 use crate::summary::Failure;
 use crate::triage::{self, Issue, SweepDescription};
 
@@ -32,4 +36,16 @@ pub fn refined_fingerprint(fingerprint: &str, condition: &str) -> String {
 pub fn with_fingerprint(message: &str, fingerprint: &str) -> String {
     let hash = fingerprint.rsplit('-').next().unwrap_or_default();
     format!("{message}{}{hash}]", crate::fingerprint::TAG)
+}
+
+/// Removes the seed-specific values from an engine's own `text`.
+#[must_use]
+pub fn without_values(text: &str) -> String {
+    crate::fingerprint::without_values(text)
+}
+
+/// As [`html`](crate::page::html::html), for a failure with `details`.
+#[must_use]
+pub fn html(page: &Page, details: &FailureDetails) -> String {
+    crate::page::html::render(page, details)
 }

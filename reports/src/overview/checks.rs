@@ -92,7 +92,7 @@ fn group(kind: &str, mut rows: Vec<Row>, limits: Limits) -> String {
 /// failure replaces an expected one.
 fn failed<'a>(
     overview: &Overview<'a>,
-    name_of: fn(&Failure) -> Option<&str>,
+    name_of: impl Fn(&'a Failure) -> Option<&'a str>,
 ) -> BTreeMap<&'a str, (State, String)> {
     let mut states = BTreeMap::new();
     for (state, failures) in [
@@ -163,7 +163,12 @@ fn checks(overview: &Overview<'_>) -> Vec<Row> {
 
 fn assertions(overview: &Overview<'_>) -> Vec<Row> {
     let summary = overview.summary;
-    let failed = failed(overview, |it| violated_assertion(&it.check, &it.message));
+    let failed = failed(overview, |failure| {
+        // A failure that its scenario expects has no folder, so only its message is left.
+        let files = overview.files.get(&failure.fingerprint);
+        let stored = files.and_then(|files| files.assertion.as_deref());
+        stored.or_else(|| violated_assertion(&failure.check, &failure.message))
+    });
     let mut rows = Vec::new();
     for (family, kind, gap) in [
         (Family::Always, "always", "no run reached it"),

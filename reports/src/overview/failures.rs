@@ -22,6 +22,8 @@ pub struct FailureFiles {
     pub needs: Option<String>,
     /// The fingerprint of an earlier failure with the same cause, under which this one is shown.
     pub same_cause_as: Option<String>,
+    /// The name of the violated `always` or `unreachable` assertion.
+    pub assertion: Option<String>,
     /// The label and the path of each file.
     pub links: Vec<(&'static str, String)>,
 }

@@ -60,6 +60,7 @@ fn assert_small_and_escaped(thousands: u64) {
     let page = page_of(lines, |overview| {
         let evil = "[[step]]\n<b>\"".to_owned();
         let files = FailureFiles {
+            assertion: None,
             needs: Some("It needs <b>".to_owned()),
             same_cause_as: None,
             replay: evil.clone(),

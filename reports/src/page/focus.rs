@@ -14,7 +14,7 @@ const STALLED_MESSAGES_MAX: usize = 8;
 /// operation that a wrong result contradicts.
 const REACH_NS: u64 = 250_000_000;
 
-/// The part of a failing run that the report centres and highlights.
+/// The part of a failing run that the report centres and highlights. `from..=to` contains the violation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(super) struct Focus {
     /// The first event of the exchange.
@@ -35,7 +35,7 @@ struct Effect {
 
 impl Focus {
     /// Returns the focus of `page`, or `None` if the page has no violation.
-    pub(super) fn of(page: &Page) -> Option<Self> {
+    pub(super) fn of(page: &Page, cited_events: &[u64]) -> Option<Self> {
         let violation = page.violation?;
         let mut focus = Self {
             from: violation,
@@ -73,11 +73,8 @@ impl Focus {
         if let Some(witness) = returned.and_then(|failing| last_witness(page, failing)) {
             focus.add_operation(page, witness);
         }
-        let message = page.message.as_deref().unwrap_or_default();
-        for cited in operations
-            .iter()
-            .filter(|it| message.contains(&format!("` (#{})", it.call.number)))
-        {
+        let is_cited = |operation: &&Operation| cited_events.contains(&operation.call.number);
+        for cited in operations.iter().filter(is_cited) {
             focus.add_operation(page, cited);
         }
         Some(focus)
@@ -248,7 +245,7 @@ mod tests {
             message(0, 1, 1_003, &[1_005], Some(7)),
             message(2, 1, 1_006, &[1_008], None),
         ]);
-        let focus = Focus::of(&page).expect("the run failed");
+        let focus = Focus::of(&page, &[]).expect("the run failed");
         assert_eq!(focus.messages, [1_003, 1_000]);
         assert_eq!((focus.from, focus.to), (at(1_000), at(1_010)));
     }
@@ -261,13 +258,13 @@ mod tests {
             message(0, 1, 9_000, &[], Some(8)),
         ]);
         page.set_stall(at(1_010), "r2 applied slot 7".to_owned());
-        let focus = Focus::of(&page).expect("the run failed");
+        let focus = Focus::of(&page, &[]).expect("the run failed");
         assert_eq!(focus.messages, [1_020]);
         assert_eq!((focus.from, focus.to), (at(1_010), at(1_020)));
     }
 
     #[test]
     fn passing_run_has_no_focus() {
-        assert_eq!(Focus::of(&Page::default()), None);
+        assert_eq!(Focus::of(&Page::default(), &[]), None);
     }
 }

@@ -8,6 +8,7 @@
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::escape::escape;
+use crate::internal::FailureDetails;
 use crate::page::focus::Focus;
 use crate::page::legend::Legend;
 use crate::page::model::Page;
@@ -35,6 +36,11 @@ const SCRIPT: [&str; 12] = [
 /// Renders the report. Data far from the violation is dropped to stay below [`BYTES_MAX`].
 #[must_use]
 pub fn html(page: &Page) -> String {
+    let message = page.message.as_deref().unwrap_or_default();
+    render(page, &FailureDetails::of_message("", message))
+}
+
+pub(crate) fn render(page: &Page, details: &FailureDetails) -> String {
     let script = format!("\"use strict\";\n(() => {{\n{}}})();\n", SCRIPT.concat());
     let legend = serde_json::to_string(&Legend::of(page)).expect("a legend is plain data");
     let legend = escape(&legend);
@@ -49,7 +55,8 @@ pub fn html(page: &Page) -> String {
         within /= 2;
     };
     let nonce = format!("{:032x}", xxh3_128(data.as_bytes()));
-    let focus = serde_json::to_string(&Focus::of(page)).expect("a focus is plain data");
+    let focus = Focus::of(page, &details.cited_events);
+    let focus = serde_json::to_string(&focus).expect("a focus is plain data");
     let mut title = format!("{}: {}", page.title, page.verdict);
     crate::page::size_limit::clip(&mut title, 200);
     MARKUP

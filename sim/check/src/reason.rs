@@ -11,6 +11,7 @@ pub mod value;
 use std::fmt::{self, Formatter};
 
 use synod_reports::fingerprint::{released_template, with_fingerprint_of};
+use synod_reports::internal::FailureDetails;
 
 pub use self::involved::Involved;
 use self::value::Value;
@@ -52,7 +53,12 @@ enum Content {
     },
     Text(String),
     List(Vec<FailureReason>, &'static str),
+    /// Has the kind, the sentence and the identity of the inner reason, and sets one field of the details.
+    Detailed(FailureReason, DetailField, String),
 }
+
+/// Selects a field of the details.
+pub(crate) type DetailField = fn(&mut FailureDetails) -> &mut Option<String>;
 
 impl FailureReason {
     #[doc(hidden)]
@@ -78,6 +84,22 @@ impl FailureReason {
         self
     }
 
+    pub(crate) fn with_detail(self, field: DetailField, value: &str) -> Self {
+        Self(Box::new(Content::Detailed(self, field, value.to_owned())))
+    }
+
+    /// Describes what happened in a fork, if the reason's first value is the setup of one.
+    pub(crate) fn in_fork(&self) -> Option<String> {
+        let Content::Typed { values, .. } = &*self.0 else {
+            return None;
+        };
+        match &values[..] {
+            [(_, Value::Fork(_)), (_, cause)] => Some(cause.to_string()),
+            [(_, Value::Fork(_)), (_, check), (_, cause)] => Some(format!("({check}): {cause}")),
+            _ => None,
+        }
+    }
+
     /// Creates a reason without a kind. Its fingerprint depends on `text`.
     #[must_use]
     pub fn text(text: impl Into<String>) -> Self {
@@ -97,6 +119,7 @@ impl FailureReason {
             Content::Typed { kind, .. } => Some(kind),
             Content::Text(_) => None,
             Content::List(reasons, _) => reasons.first()?.kind(),
+            Content::Detailed(reason, ..) => reason.kind(),
         }
     }
 
@@ -114,7 +137,11 @@ impl FailureReason {
                 involved.kinds.push((*kind).to_owned());
                 values.iter().for_each(|(_, it)| involved.add(it));
             }
-            Content::Text(text) => involved.texts.push(text.clone()),
+            Content::Text(text) => involved.add_text(text),
+            Content::Detailed(reason, field, value) => {
+                reason.add_to(involved);
+                *field(&mut involved.details) = Some(value.clone());
+            }
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
         }
     }
@@ -138,6 +165,7 @@ impl FailureReason {
             },
             Content::Text(text) => text.clone(),
             Content::List(reasons, separator) => join(reasons, separator, Self::identity),
+            Content::Detailed(reason, ..) => reason.identity(),
         }
     }
 }
@@ -156,6 +184,7 @@ impl fmt::Display for FailureReason {
             }
             Content::Text(text) => text.clone(),
             Content::List(reasons, separator) => join(reasons, separator, Self::to_string),
+            Content::Detailed(reason, ..) => reason.to_string(),
         })
     }
 }

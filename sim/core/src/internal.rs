@@ -5,8 +5,19 @@ use synod_adapter::internal::{DiskDetail, ImmediateDisk, MemoryOp};
 use synod_port::files::{DiskError, DiskOk, DiskOp};
 use synod_scenario::choices::{FaultSite, SeededSource};
 
+use crate::run::final_verdict::{self, FinalOutcome, Rerun};
 pub use crate::run::stepping::SteppedRun;
+use crate::run::{RunDetails, RunOutcome, RunSpec};
 use crate::world::disk::{DeviceOutcome, Disk};
+
+/// As [`final_verdict::decide`], with the details of the first execution.
+pub fn decide_in_detail(
+    spec: &RunSpec,
+    rerun: Rerun,
+    execute: &mut dyn FnMut(&RunSpec, &mut RunDetails) -> RunOutcome,
+) -> (FinalOutcome, RunDetails) {
+    final_verdict::decide_in_detail(spec, rerun, execute)
+}
 
 /// The simulated disk of a Linux machine, outside a simulation.
 #[derive(Clone)]

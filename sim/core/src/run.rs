@@ -28,6 +28,7 @@ use synod_check::checkers::proposals::ProposalChecker;
 use synod_check::checkers::reply_consistency::ReplyConsistencyChecker;
 pub use synod_check::checkers::suite::Checks;
 use synod_check::checkers::suite::Suite;
+use synod_check::internal::involved_in;
 use synod_check::panics::catch_panic;
 use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::{EventLogRecorder, Line};
@@ -37,7 +38,7 @@ use synod_check::trace::log_capture;
 use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::run_checker::RunChecker;
-use synod_check::verdict::{Failure, PORT, RunFailure, TestOracle};
+use synod_check::verdict::{PORT, RunFailure, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::warnings::INCOMPARABLE_STATES;
@@ -140,6 +141,11 @@ impl RunSpec {
         }
     }
 
+    fn checker_for(&self, subject: &'static dyn Subject) -> RunChecker {
+        let replicas = self.plan.cluster.replicas;
+        RunChecker::new(replicas, subject.reader(), self.checks, self.jury.clone())
+    }
+
     /// Returns the total multiplier of the liveness timeouts for `subject`, at least 1.
     fn timeout_multiplier_for(&self, subject: &dyn Subject) -> u64 {
         self.patience
@@ -207,7 +213,7 @@ impl RunOutcome {
 pub struct RunDetails {
     /// How often each fault of the plan took effect.
     pub effects: BTreeMap<FaultNumber, u64>,
-    /// The typed form of [`RunOutcome::tale`] and of the failure. Empty unless the run is recorded.
+    /// The typed form of [`RunOutcome::tale`] and of the failure.
     pub trace: TypedTrace,
 }
 
@@ -266,13 +272,7 @@ pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
         let failure = RunFailure::new(Verdict::Panic, PORT, FailureReason::text(message));
         return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     }
-    let new_checker = || {
-        let RunSpec {
-            plan, checks, jury, ..
-        } = spec;
-        let replicas = plan.cluster.replicas;
-        RunChecker::new(replicas, subject.reader(), *checks, jury.clone())
-    };
+    let new_checker = || spec.checker_for(subject);
     // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
         run_branching(spec, subject, &new_checker, details)
@@ -329,13 +329,7 @@ pub fn decisions(spec: &RunSpec) -> Vec<Override> {
     let Some(subject) = catalog::find(&spec.subject) else {
         return Vec::new();
     };
-    let checker = RunChecker::new(
-        spec.plan.cluster.replicas,
-        subject.reader(),
-        spec.checks,
-        spec.jury.clone(),
-    );
-    let mut run = Run::start(spec, subject, checker);
+    let mut run = Run::start(spec, subject, spec.checker_for(subject));
     run.world.keep_decisions();
     // The decisions made before a panic are still valid.
     let _ = catch_panic(|| run.run_to_completion());
@@ -508,7 +502,7 @@ impl<J: TestOracle> Run<J> {
         let recorded_failure = failure
             .as_ref()
             .filter(|_| spec.record != Recording::Nothing);
-        trace.failure = recorded_failure.map(|failure| failure.reason.involved());
+        trace.failure = failure.as_ref().map(involved_in);
         if let (Some(involved), Some(node)) = (&mut trace.failure, self.world.panicked_replica()) {
             involved.put_first(node);
         }
@@ -582,13 +576,9 @@ impl<J: TestOracle> Run<J> {
         if let Err(panic) = catch_panic(|| drop(self))
             && record.verdict == Verdict::Pass
         {
-            let Failure {
-                class,
-                check,
-                message,
-            } = Failure::of_panic(&panic);
-            record.verdict = class;
-            (record.check, record.message) = (Some(check), Some(message));
+            let failure = RunFailure::of_panic(&panic);
+            trace.failure = Some(involved_in(&failure));
+            set_failure(&mut record, &failure);
         }
         RunOutcome {
             record,
@@ -613,16 +603,18 @@ const fn seconds(at: Instant) -> f64 {
 
 /// Returns a record with only the verdict filled in.
 fn record_with_verdict(plan: &Plan, failure: Option<RunFailure>) -> RunRecord {
-    let passed = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
-    match failure {
-        Some(failure) => RunRecord {
-            verdict: failure.class,
-            check: Some(failure.check.to_owned()),
-            message: Some(failure.message()),
-            ..passed
-        },
-        None => passed,
+    let mut record = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
+    if let Some(failure) = failure {
+        set_failure(&mut record, &failure);
     }
+    record
+}
+
+/// Makes the sentence of `failure`. Programs read [`TypedTrace::failure`] instead.
+fn set_failure(record: &mut RunRecord, failure: &RunFailure) {
+    record.verdict = failure.class;
+    record.check = Some(failure.check.to_owned());
+    record.message = Some(failure.message());
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
-use synod_reports::fingerprint::{normalise, untagged};
+use synod_reports::internal::{FailureDetails, without_values};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::table::count;
@@ -14,12 +14,9 @@ use synod_scenario::plan::Plan;
 
 use crate::rerecord::spec_of_reproducer;
 use crate::result_folder::{SHRUNK_FILE, failure_folder};
-use crate::shrink::trial_runner::check_inside;
 
 /// The faults that count as one cause, because a shrunk run may keep any of them.
 const CRASHES: [&str; 3] = ["power-loss", "kill", "reboot"];
-/// The starts of the reason of a halt that ends in the program's fatal line.
-const EXITS: [&str; 2] = ["the server exited with ", "the server died of "];
 
 /// Describes the fault that `check` injects itself, if it is an audit.
 #[must_use]
@@ -81,17 +78,13 @@ enum Cause {
 }
 
 fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
-    let message = untagged(&failure.message);
-    if let Some(start) = EXITS.iter().find_map(|exit| message.find(exit)) {
-        // This note has the error that precedes a general last line.
-        return Some(Cause::FatalLine(normalise(
-            &message[start..].replace("[note: after ", ""),
-        )));
+    let details = FailureDetails::of_message(&failure.check, &failure.message);
+    if let Some(line) = &details.fatal_line {
+        return Some(Cause::FatalLine(without_values(line)));
     }
     let is_audit = failure.check == LAST_QUORUM_AUDIT;
-    if failure.check != LINEARIZABILITY
-        && !(is_audit && check_inside(&message) == Some(LINEARIZABILITY))
-    {
+    let inner_check = details.inner_check.as_ref().filter(|_| is_audit);
+    if inner_check.unwrap_or(&failure.check) != LINEARIZABILITY {
         return None;
     }
     let text =

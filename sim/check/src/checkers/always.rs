@@ -41,7 +41,8 @@ impl Checker for AlwaysChecker {
             Some(details) => format!(": {details}"),
         };
         // The name is part of the fingerprint, and the details are not.
-        let name = FailureReason::text(evaluation.name);
+        let name = FailureReason::text(evaluation.name)
+            .with_detail(|details| &mut details.assertion, evaluation.name);
         Err(match evaluation.kind {
             Kind::Unreachable => unreachable_reached(node, name, details),
             _ => always_violated(node, name, details),
@@ -84,6 +85,7 @@ mod tests {
         let violations: Vec<_> = evaluations.iter().filter_map(check).collect();
         let messages: Vec<_> = violations.iter().map(ToString::to_string).collect();
         assert_eq!(messages, ["r1 violated the assertion \"third\": got 3"]);
+        assert_eq!(violations[0].involved().details.assertion.unwrap(), "third");
         assert_eq!(checker.checked(), 1);
     }
 }

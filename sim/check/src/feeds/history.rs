@@ -11,39 +11,40 @@ use super::queue::MessageCounts;
 use super::stream::{Anomaly, Delivery, StreamHistory, WriteId};
 use crate::checkers::signal::CheckResult;
 use crate::reason::FailureReason;
+use crate::reason::value::Event;
 
 crate::reasons! {
-    feed_unknown_event(delivery: Detail, bytes: Number) =
+    feed_unknown_event(delivery: Event, bytes: Number) =
         "{delivery} with {bytes} bytes, which no client has written";
-    feed_refused_write(delivery: Detail, write: Detail) = "{delivery}, although {write} was refused";
-    stream_step_back(delivery: Detail, position: Number, from: Number, write: Detail) =
+    feed_refused_write(delivery: Event, write: Event) = "{delivery}, although {write} was refused";
+    stream_step_back(delivery: Event, position: Number, from: Number, write: Event) =
         "{delivery} at position {position}, although the consumer had reached position {from}; \
          the write is {write}";
-    stream_before_start(delivery: Detail, position: Number, from: Number, write: Detail) =
+    stream_before_start(delivery: Event, position: Number, from: Number, write: Event) =
         "{delivery} at position {position}, although the consumer had asked from position {from}; \
          the write is {write}";
-    stream_duplicate(delivery: Detail, position: Number, other: Detail, first: Number, write: Detail) =
+    stream_duplicate(delivery: Event, position: Number, other: Event, first: Number, write: Event) =
         "{write} appears twice: {delivery} at position {position}, and {other} at position {first}";
-    stream_conflict(delivery: Detail, other: Detail, position: Number) =
+    stream_conflict(delivery: Event, other: Event, position: Number) =
         "position {position} has two events: {delivery}, but {other}";
-    stream_gap(delivery: Detail, from: Number, kind: Cause, write: Detail, position: Number, other: Detail) =
+    stream_gap(delivery: Event, from: Number, kind: Cause, write: Event, position: Number, other: Event) =
         "a consumer missed the {kind} {write} at position {position}: {delivery} as its next event \
          from position {from}, but {other} at {position}";
-    stream_reordered(delivery: Detail, position: Number, write: Detail, later: Number) =
+    stream_reordered(delivery: Event, position: Number, write: Event, later: Number) =
         "{delivery} at position {position}, before {write} at position {later}, which had taken \
          effect before that write began";
-    stream_lost_write(delivery: Detail, position: Number, first: Number, write: Detail) =
+    stream_lost_write(delivery: Event, position: Number, first: Number, write: Event) =
         "the stream, whose first position is taken to be {first}, lacks the acknowledged {write}: \
          {delivery}, a later write, at position {position}";
-    stream_fell_silent(node: Replica, consumer: Client, write: Detail, from: Number) =
+    stream_fell_silent(node: Replica, consumer: Client, write: Event, from: Number) =
         "{node} left the stream of {consumer} open at position {from}, but never sent it {write}, \
          although it serves other consumers";
-    queue_lost_message(write: Detail, state: Cause, count: Number) =
+    queue_lost_message(write: Event, state: Cause, count: Number) =
         "the queue is empty, but the confirmed {write} was {state}; lost messages: {count}";
     feed_write() = "write";
     feed_deletion() = "deletion";
     message_undelivered() = "never delivered";
-    message_abandoned(delivery: Detail) = "not redelivered, although its consumer sent no ack after {delivery}";
+    message_abandoned(delivery: Event) = "not redelivered, although its consumer sent no ack after {delivery}";
 }
 
 /// The content of a write and of its event. No two writes of a run have the same.
@@ -83,11 +84,9 @@ pub struct DeliverySource {
 }
 
 impl DeliverySource {
-    fn describe(&self, change: &Change) -> String {
-        format!(
-            "{} sent {} {change} (#{})",
-            self.node, self.consumer, self.event
-        )
+    fn describe(&self, change: &Change) -> Event {
+        let text = format!("{} sent {} {change}", self.node, self.consumer);
+        (text, self.event)
     }
 }
 
@@ -102,8 +101,8 @@ struct Write {
 }
 
 impl Write {
-    fn describe(&self) -> String {
-        format!("{} (#{})", self.change, self.invoked)
+    fn describe(&self) -> Event {
+        (self.change.to_string(), self.invoked)
     }
 
     fn check_refusal(&self) -> CheckResult {

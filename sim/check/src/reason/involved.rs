@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
+use synod_reports::fingerprint::split_site;
+use synod_reports::internal::FailureDetails;
 
 use super::value::Value;
 
@@ -32,13 +34,23 @@ pub struct Involved {
     /// The parts that only give circumstances, such as the voters of a quorum or the setup of a fork.
     #[serde(default)]
     pub circumstances: Vec<String>,
+    #[serde(default)]
+    pub(crate) details: FailureDetails,
 }
 
 impl Involved {
     /// Returns what is known about a failure of which only the `message` is left.
     #[must_use]
     pub fn of_text(message: &str) -> Self {
-        super::FailureReason::text(message).involved()
+        Self::of_message("", message)
+    }
+
+    pub(crate) fn of_message(check: &str, message: &str) -> Self {
+        Self {
+            texts: vec![message.to_owned()],
+            details: FailureDetails::of_message(check, message),
+            ..Self::default()
+        }
     }
 
     /// Returns the replicas.
@@ -52,6 +64,14 @@ impl Involved {
         self.replicas.insert(0, node.0);
     }
 
+    /// Adds text that may be the engine's own. The last text that is not empty decides the site.
+    pub(super) fn add_text(&mut self, text: &str) {
+        if !text.is_empty() {
+            self.details.site = split_site(text).1.map(str::to_owned);
+        }
+        self.texts.push(text.to_owned());
+    }
+
     pub(super) fn add(&mut self, value: &Value) {
         match value {
             Value::Replica(node) => add_new(&mut self.replicas, node.0),
@@ -62,8 +82,13 @@ impl Involved {
             Value::Request(request) => self.request = self.request.or(Some(*request)),
             Value::Key(_) => _ = self.key.get_or_insert_with(|| value.to_string()),
             Value::Cause(cause) => cause.add_to(self),
-            Value::Detail(text) => self.texts.push(text.clone()),
-            Value::Context(text) => self.circumstances.push(text.clone()),
+            Value::Detail(text) => self.add_text(text),
+            Value::Check(name) => _ = self.details.inner_check.get_or_insert_with(|| name.clone()),
+            Value::Event((_, number)) => {
+                self.details.cited_events.push(*number);
+                self.add_text(&value.to_string());
+            }
+            Value::Context(text) | Value::Fork(text) => self.circumstances.push(text.clone()),
             Value::Client(_) | Value::Number(_) => {}
         }
     }

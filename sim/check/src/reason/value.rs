@@ -31,10 +31,16 @@ values! {
     Key(Vec<u8>),
     /// A count, an epoch, or any other number that identifies nothing to follow.
     Number(u64),
-    /// Text that identifies nothing to follow, such as a duration or the description of a fork.
+    /// Text that identifies nothing to follow, such as a duration.
     Context(String),
     /// Text that names something to follow, such as a file or a value.
     Detail(String),
+    /// The name of the check that failed inside an audit.
+    Check(String),
+    /// The setup of an audit's fork.
+    Fork(String),
+    /// The description of an event, and its number in the event log.
+    Event((String, u64)),
     /// A nested reason, which is part of the fingerprint.
     Cause(super::FailureReason),
 }
@@ -61,7 +67,10 @@ impl fmt::Display for Value {
             Self::Ballot(ballot) => ballot.fmt(f),
             Self::Client(client) => client.fmt(f),
             Self::Key(key) => String::from_utf8_lossy(key).fmt(f),
-            Self::Context(text) | Self::Detail(text) => text.fmt(f),
+            Self::Context(text) | Self::Detail(text) | Self::Check(text) | Self::Fork(text) => {
+                text.fmt(f)
+            }
+            Self::Event((text, number)) => write!(f, "{text} (#{number})"),
             Self::Cause(cause) => cause.fmt(f),
         }
     }

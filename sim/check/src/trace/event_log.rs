@@ -90,7 +90,7 @@ pub fn text_of(lines: &[Line], depth: LogDepth) -> String {
         .collect()
 }
 
-/// An observer that builds the event log.
+/// An observer that builds the event log. Each line has its record at the same index.
 #[derive(Clone)]
 pub struct EventLogRecorder {
     reader: Option<&'static dyn Reader>,
@@ -104,6 +104,8 @@ pub struct EventLogRecorder {
     next_fault: EventKind,
     /// The files of the next [`Event::Effect`], from the notices that precede it.
     next_files: Vec<String>,
+    /// The consumer of the next [`Event::Effect`], from the notice that precedes it.
+    next_consumer: Option<u16>,
     /// The number of the send of the next [`Event::Delivered`].
     next_sent: Option<u64>,
     /// The latest operation of each process, and its request.
@@ -132,6 +134,7 @@ impl EventLogRecorder {
             hashes: Vec::new(),
             next_fault: EventKind::Other,
             next_files: Vec::new(),
+            next_consumer: None,
             next_sent: None,
             calls: BTreeMap::new(),
             summaries: subject.map(ReplicaSummaries::of).unwrap_or_default(),
@@ -162,6 +165,7 @@ impl EventLogRecorder {
         if self.uninstrumented.is_some() {
             self.summaries.mark_roles_inferred();
         }
+        assert_eq!(self.lines.len(), self.records.len());
         *records = self.records;
         (self.lines, self.summaries.lines())
     }
@@ -279,6 +283,7 @@ impl EventLogRecorder {
                     return (Wire, effect);
                 };
                 record.files = std::mem::take(&mut self.next_files);
+                record.consumer = self.next_consumer.take();
                 (Story, format!("{effect}: {harm}"))
             }
             Event::Fact { node, fact } => (
@@ -443,6 +448,7 @@ impl Observer for EventLogRecorder {
             Notice::Fault(stage, fault) => {
                 self.next_fault = EventKind::Fault(stage, Box::new(fault.clone()));
             }
+            Notice::Consumer(client) => self.next_consumer = Some(client.0),
             Notice::FileAffected(file) => self.next_files.push(file.to_string()),
             _ => {}
         }
@@ -459,13 +465,21 @@ impl Observer for EventLogRecorder {
     }
 
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
+        let mut record = EventRecord {
+            kind: EventKind::of(event),
+            ..EventRecord::default()
+        };
         match *event {
             Event::Sent {
                 from: Endpoint::Node(node),
                 to: Endpoint::Node(_),
                 bytes,
             } => self.infer_role(stamp, node, bytes),
-            Event::Boot { node, .. } => _ = self.roles.remove(&node),
+            Event::Boot { node, boot } => {
+                self.roles.remove(&node);
+                record.boot = Some(boot);
+            }
+            Event::Noted { text, .. } => record.output = Some(text.to_string()),
             Event::Invoked {
                 process,
                 call,
@@ -478,10 +492,6 @@ impl Observer for EventLogRecorder {
         let tags = LineTags::of(event, self.reader, |process| {
             self.calls.get(&process).map(|(call, _)| call.key.clone())
         });
-        let mut record = EventRecord {
-            kind: EventKind::of(event),
-            ..EventRecord::default()
-        };
         let description = self.describe(event, &mut record);
         self.push(stamp, tags, description, record);
         if let Some(node) = self.summaries.on(event) {

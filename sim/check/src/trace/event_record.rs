@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_reports::record::RunRecord;
+use synod_reports::tally::check_and_message;
 
 use crate::reason::Involved;
 use crate::trace::event::{Event, MessageFate, Outcome};
@@ -22,7 +23,7 @@ const REMARKS: [&str; 4] = [
     "fault-budget",
 ];
 
-/// The typed form of a recorded run's event log and failure message.
+/// The typed form of a run's failure and, if the run is recorded, of its event log.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TypedTrace {
@@ -39,7 +40,8 @@ impl TypedTrace {
     /// Returns what the failure of `record`, the result of this run, is about.
     #[must_use]
     pub fn involved(&self, record: &RunRecord) -> Involved {
-        let of_text = || Involved::of_text(record.message.as_deref().unwrap_or_default());
+        let (check, message) = check_and_message(record);
+        let of_text = || Involved::of_message(check, message);
         self.failure.clone().unwrap_or_else(of_text)
     }
 }
@@ -68,6 +70,15 @@ pub struct EventRecord {
     /// For a delivery, the event number of the message's send.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sent: Option<u64>,
+    /// For the start of a replica, the number of its boot, from 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub boot: Option<u64>,
+    /// For a step of a consumer, the index of its client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub consumer: Option<u16>,
+    /// For a line of a replica's own log, that line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub output: Option<String>,
     /// The new state of the replica, if the event changed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<Box<ReplicaSummary>>,

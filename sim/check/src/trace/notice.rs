@@ -3,7 +3,7 @@
 use synod_adapter::assert::collector::Evaluation;
 use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::BallotPair;
-use synod_adapter::ids::Node;
+use synod_adapter::ids::{Client, Node};
 use synod_adapter::log_event::{LogEvent, LogEventKind, ProtocolFamily, Voters};
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::time::Instant;
@@ -77,6 +77,8 @@ pub enum Notice<'a> {
     Fault(FaultStage, &'a FaultIdentity),
     /// The next [`Event::Effect`](super::event::Event::Effect) with a description concerns this file.
     FileAffected(FileName),
+    /// The next [`Event::Effect`](super::event::Event::Effect) is a step of this consumer.
+    Consumer(Client),
     /// The engine reports log events. This precedes all of them.
     LogReporting {
         /// The kinds that the engine reports.
@@ -167,6 +169,7 @@ impl Notice<'_> {
             Self::Assertion { .. } => SignalMask::ASSERTIONS,
             Self::Fault(..)
             | Self::FileAffected(_)
+            | Self::Consumer(_)
             | Self::LogLine { .. }
             | Self::CommandRefused { .. } => SignalMask::NOTHING,
             _ => SignalMask::NOTICES,

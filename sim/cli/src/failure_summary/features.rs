@@ -64,14 +64,7 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
 
 /// Returns the deliveries to consumers that the failure names, each with the last steps of its consumer.
 fn deliveries(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
-    fn consumer(line: &Entry) -> Option<&str> {
-        let is_name = |word: &&str| {
-            word.strip_prefix('c')
-                .is_some_and(|it| it.parse::<u16>().is_ok())
-        };
-        line.has_tag(&[synod_check::internal::CONSUMER_LINE])
-            .then(|| line.text.split([' ', '(']).find(is_name))?
-    }
+    let consumer = |line: &Entry| line.event.consumer;
     let named = positions(log, 0, |line| {
         suspects.mentions.events.contains(&line.number) && consumer(line).is_some()
     });

@@ -12,7 +12,7 @@ const LINE_CHARACTERS: usize = 220;
 pub(super) fn section_of(log: &[Entry], suspect: Option<&str>) -> String {
     let mut shown: Vec<&Entry> = Vec::new();
     for line in log.iter().rev().filter(|line| line.is_note()) {
-        let replica = line.text.split(' ').next().unwrap_or_default();
+        let replica = line.actor().unwrap_or_default();
         let limit = if suspect == Some(replica) {
             SUSPECT_LINES
         } else {

@@ -1,6 +1,7 @@
 //! Works out which replica, slots, ballots and client operations a failure involves.
 
 use synod_adapter::fact::{BallotPair, ROUNDS_PER_ERA};
+use synod_check::internal::details_of;
 use synod_check::reason::Involved;
 use synod_check::trace::event_record::EventKind::{Apply, Delivery};
 use synod_check::trace::event_record::{EventKind, value_label};
@@ -92,7 +93,11 @@ impl Mentions {
             is_about_voters: has_kind(&["configurations_differ"]),
             ..Self::default()
         };
-        failure.texts.iter().for_each(|text| found.scan(text));
+        match details_of(failure).in_fork {
+            // A bare message includes the setup of its fork, whose replicas are not the ones at fault.
+            Some(violation) if failure.kinds.is_empty() => found.scan(&violation),
+            _ => failure.texts.iter().for_each(|text| found.scan(text)),
+        }
         let texts = failure.circumstances.iter().chain(&failure.texts);
         for word in texts.flat_map(|text| text.split([' ', ',', ':', '(', ')'])) {
             let is_new = is_replica(word) && !found.replicas.iter().any(|it| it == word);
@@ -104,10 +109,6 @@ impl Mentions {
     /// Adds the mentions in text that has no type, such as an engine's panic message. This is a
     /// heuristic: a word that it misreads only adds irrelevant events to the summary.
     fn scan(&mut self, text: &str) {
-        // The replicas in the description of a fork are not the ones at fault.
-        let in_fork = text.strip_prefix("in a fork where ");
-        let violation = in_fork.and_then(|rest| rest.split_once(": "));
-        let text = violation.map_or(text, |(_, violation)| violation);
         let is_edge = |c: char| !c.is_ascii_alphanumeric() && c != '#';
         let words = text.split_whitespace();
         let words: Vec<&str> = words.map(|word| word.trim_matches(is_edge)).collect();

@@ -4,6 +4,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::LAST_QUORUM_AUDIT;
+use synod_check::internal::with_detail;
 use synod_check::panics::catch_panic;
 use synod_check::reason::FailureReason;
 use synod_check::trace::observer::Observer;
@@ -18,10 +19,10 @@ use crate::world::world::World;
 
 synod_check::reasons! {
     script_too_long(limit: Context) = "the script did not finish within the time limit of {limit}";
-    quorum_wrong_result(outage: Cause, members: Detail, check: Context, cause: Cause) =
+    quorum_wrong_result(outage: Cause, members: Detail, check: Check, cause: Cause) =
         "after {outage} on all replicas, the quorum {members} on its own returned a wrong result \
          ({check}): {cause}";
-    quorum_unverified(members: Detail, outage: Cause, check: Context, cause: Cause) =
+    quorum_unverified(members: Detail, outage: Cause, check: Check, cause: Cause) =
         "the results of the quorum {members} after {outage} could not be verified ({check}): \
          {cause}";
     quorum_out_of_events(members: Detail) =
@@ -296,7 +297,8 @@ impl<J: TestOracle> Run<J> {
                     .unexplained_halt()
                     .filter(|_| fork.subject().declared_platform().explains_halts);
                 let symptoms = if let Some(exit) = exit {
-                    FailureReason::text(format!("at {}, {}", exit.node, exit.reason))
+                    let text = FailureReason::text(format!("at {}, {}", exit.node, exit.reason));
+                    with_detail(text, |details| &mut details.fatal_line, &exit.reason)
                 } else if symptoms.is_empty() {
                     quorum_is_ready()
                 } else {

@@ -16,13 +16,13 @@ use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
 
 synod_check::reasons! {
-    fencing_unverified(sample: Cause, check: Context, cause: Cause) =
+    fencing_unverified(sample: Cause, check: Check, cause: Cause) =
         "{sample}, but the audit could not verify that older leaders are fenced ({check}): \
          {cause}";
-    fence_broken(sample: Cause, fault: Cause, check: Context, cause: Cause) =
+    fence_broken(sample: Cause, fault: Cause, check: Check, cause: Cause) =
         "{sample}, {fault}, and then wrongly accepted a proposal with a lower ballot ({check}): \
          {cause}";
-    violation_in_fork(fork: Context, check: Context, cause: Cause) =
+    violation_in_fork(fork: Fork, check: Check, cause: Cause) =
         "in a fork where {fork} ({check}): {cause}";
 }
 

@@ -15,15 +15,16 @@
 //! No other module changes a verdict after a run has ended.
 
 use synod_check::checkers::filter::{CheckFilter, EXPECTATION};
+use synod_check::internal::details_of;
 use synod_check::panics::catch_panic;
+use synod_check::trace::event_record::TypedTrace;
 use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PANIC};
-use synod_reports::fingerprint::split_site;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_scenario::choices::PPM_CERTAIN;
 use synod_scenario::plan::{Plan, Step, Verb};
 
-use super::{Checks, RunOutcome, RunSpec, determinism_check};
+use super::{Checks, RunDetails, RunOutcome, RunSpec, determinism_check};
 use crate::panic_origin::is_harness_location;
 
 /// The cause of a failure that does not come from a checker.
@@ -151,7 +152,7 @@ pub struct FinalOutcome {
 /// Runs a plan and returns the verdict that a sweep reports for it, without a determinism check.
 #[must_use]
 pub fn run_to_final_verdict(spec: &RunSpec) -> FinalOutcome {
-    decide(spec, Rerun::Skip, &mut super::run)
+    decide_in_detail(spec, Rerun::Skip, &mut super::run_in_detail).0
 }
 
 /// Executes `spec` with `execute`, which returns a raw verdict, and decides the final verdict.
@@ -163,29 +164,44 @@ pub fn decide(
     rerun: Rerun,
     execute: &mut dyn FnMut(&RunSpec) -> RunOutcome,
 ) -> FinalOutcome {
-    let mut execute = |spec: &RunSpec| {
-        catch_panic(|| execute(spec)).unwrap_or_else(|panic| {
+    decide_in_detail(spec, rerun, &mut |spec, _| execute(spec)).0
+}
+
+pub(crate) fn decide_in_detail(
+    spec: &RunSpec,
+    rerun: Rerun,
+    execute: &mut dyn FnMut(&RunSpec, &mut RunDetails) -> RunOutcome,
+) -> (FinalOutcome, RunDetails) {
+    let mut execute = |spec: &RunSpec, details: &mut RunDetails| {
+        catch_panic(|| execute(spec, details)).unwrap_or_else(|panic| {
             let mut record = RunRecord::blank(&spec.plan.scenario, spec.plan.seed, Verdict::Pass);
             Cause::SubjectPanic.fail(&mut record, panic.to_string());
             RunOutcome::of(record)
         })
     };
-    let mut outcome = execute(spec);
+    let mut details = RunDetails::default();
+    let mut outcome = execute(spec, &mut details);
+    let mut repeat = |spec: &RunSpec| execute(spec, &mut RunDetails::default());
     // The re-run has a raw verdict, so compare the two before the first is changed.
     let mismatch = match rerun {
         Rerun::Skip => None,
-        Rerun::Compare => determinism_check::mismatch(spec, &outcome, &mut execute),
+        Rerun::Compare => determinism_check::mismatch(spec, &outcome, &mut repeat),
     };
     let record = &mut outcome.record;
-    attribute_panic(record);
+    attribute_panic(record, &details.trace);
     let expected_failure = apply_expected_failure(&spec.plan, &spec.jury, spec.checks, record);
     if let Some(message) = mismatch {
         Cause::Nondeterminism.fail(record, message);
     }
-    FinalOutcome {
+    if let Some(Cause::Nondeterminism | Cause::MissingFailure) = Cause::of(record) {
+        // The final verdict has replaced the run's own failure.
+        details.trace.failure = None;
+    }
+    let decided = FinalOutcome {
         outcome,
         expected_failure,
-    }
+    };
+    (decided, details)
 }
 
 /// Returns the check or the verdict class that `plan` expects to fail.
@@ -209,12 +225,11 @@ pub fn required_failure<'a>(
 }
 
 /// Attributes a panic to the harness if its location is in one of the harness crates.
-fn attribute_panic(record: &mut RunRecord) {
-    let location = record
-        .message
-        .as_deref()
-        .and_then(|text| split_site(text).1);
-    if Cause::of(record) == Some(Cause::SubjectPanic) && location.is_some_and(is_harness_location) {
+fn attribute_panic(record: &mut RunRecord, trace: &TypedTrace) {
+    if Cause::of(record) == Some(Cause::SubjectPanic)
+        && let Some(site) = details_of(&trace.involved(record)).site
+        && is_harness_location(&site)
+    {
         record.check = Some(Cause::HarnessPanic.check_name().to_owned());
     }
 }

@@ -11,7 +11,7 @@ use synod_reports::record::Verdict;
 use super::state::{Run, StepResult};
 
 synod_check::reasons! {
-    wrong_before_audit(check: Context, cause: Cause) =
+    wrong_before_audit(check: Check, cause: Cause) =
         "the history was wrong before the audit began ({check}): {cause}";
 }
 

@@ -13,7 +13,7 @@ use crate::world::quorum_audit::format_nodes;
 use crate::world::recovery_audit::RecoveryStall;
 
 synod_check::reasons! {
-    stall_in_fork(fork: Context, stall: Cause) = "in a fork where {fork}: {stall}";
+    stall_in_fork(fork: Fork, stall: Cause) = "in a fork where {fork}: {stall}";
     no_write(within: Context) = "no write completed within {within}";
     silent_voter(node: Replica, within: Context) =
         "the intact voter {node} accepted no proposal during {within} of writes";

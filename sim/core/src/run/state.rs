@@ -14,6 +14,7 @@ use synod_check::checkers::filter::{
     CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::progress::ProgressChecker;
+use synod_check::internal::with_detail;
 use synod_check::panics::{CaughtPanic, catch_panic};
 use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::EventLogRecorder;
@@ -42,7 +43,7 @@ synod_check::reasons! {
     out_of_memory(limit: Number, event: Number) =
         "the run exceeded its memory limit of {limit} MiB before event #{event}";
     largest_replica(node: Replica, size: Number) = "{node} uses the most, {size} MiB";
-    panic_in_fork(fork: Context, panic: Cause) = "in a fork where {fork}: {panic}";
+    panic_in_fork(fork: Fork, panic: Cause) = "in a fork where {fork}: {panic}";
     halt_despite_copy(node: Replica, reason: Cause) =
         "{node} halted, but it can recover from the corruption on its disk: {reason}";
     false_corruption(node: Replica, reason: Cause) =
@@ -614,7 +615,10 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         let UnexplainedHalt { node, reason, .. } = halt;
-        let text = FailureReason::text(reason);
+        let mut text = FailureReason::text(reason);
+        if world.subject().declared_platform().explains_halts {
+            text = with_detail(text, |details| &mut details.fatal_line, reason);
+        }
         let reason = if world.injected_faults().copy_lost(*node) {
             halt_despite_copy(*node, text)
         } else if halt.damaged {

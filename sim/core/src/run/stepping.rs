@@ -20,16 +20,8 @@ impl<'a> SteppedRun<'a> {
     #[must_use]
     pub fn start(spec: &'a RunSpec) -> Option<Self> {
         let subject = catalog::find(&spec.subject)?;
-        let checker = RunChecker::new(
-            spec.plan.cluster.replicas,
-            subject.reader(),
-            spec.checks,
-            spec.jury.clone(),
-        );
-        Some(Self {
-            spec,
-            run: Run::start(spec, subject, checker),
-        })
+        let run = Run::start(spec, subject, spec.checker_for(subject));
+        Some(Self { spec, run })
     }
 
     /// Handles the next event and its audits. Returns `false` if the run had already ended.
@@ -69,11 +61,9 @@ impl<'a> SteppedRun<'a> {
 
     /// Runs up to the heal. The record is a pass if nothing has failed by then.
     #[must_use]
-    pub fn finish_fault_phase(mut self) -> RunRecord {
+    pub fn finish_fault_phase(mut self, trace: &mut TypedTrace) -> RunRecord {
         while self.run.phase == Phase::Chaos && self.step() {}
-        self.run
-            .into_outcome(self.spec, &mut TypedTrace::default())
-            .record
+        self.run.into_outcome(self.spec, trace).record
     }
 
     /// Runs to the end.

@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
+use synod_check::internal::FORK;
 use synod_check::trace::event::{Event, MessageFate, Stamp};
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_check::trace::log_capture;
@@ -179,7 +180,7 @@ impl Context<'_> {
 
     /// Marks the point in the event log where a fork leaves the original run.
     pub fn emit_fork_start(&mut self, circumstances: &str) {
-        let fork = FaultIdentity::new("fork", FaultNumber::NONE, []);
+        let fork = FaultIdentity::new(FORK, FaultNumber::NONE, []);
         let detail = format_args!("fork of the run, in which {circumstances},");
         self.emit_fault(FaultStage::Begins, &fork, detail);
     }

@@ -9,6 +9,7 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{FactLevel, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::filter::EXPECTATION;
+use synod_check::internal::with_detail;
 use synod_check::reason::FailureReason;
 use synod_check::trace::event::Outcome;
 use synod_check::verdict::Failure;
@@ -22,7 +23,7 @@ use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
 use super::scheduled_event::ScheduledEvent;
-use super::script_messages;
+use super::script_messages::{self, Finding};
 
 synod_check::reasons! {
     unmet_expectation(finding: Detail, explanation: Detail) = "{finding}; {explanation}";
@@ -210,13 +211,15 @@ impl ScriptCursor {
     }
 
     /// Fails the run because of the step at `index`. The `explanation` is not part of the fingerprint.
-    pub fn fail(&mut self, plan: &Plan, index: usize, message: &str, explanation: String) {
+    fn fail(&mut self, plan: &Plan, index: usize, finding: &Finding, explanation: String) {
+        let Finding { expected, observed } = finding;
         let position = Script::of(&plan.script[..=index]).steps.len();
         let message = match plan.script[index].line {
-            0 => format!("step {position}: {message}"),
-            line => format!("line {line}: {message}"),
+            0 => format!("step {position}: {expected}{observed}"),
+            line => format!("line {line}: {expected}{observed}"),
         };
         let reason = unmet_expectation(message, explanation);
+        let reason = with_detail(reason, |details| &mut details.expectation, expected);
         self.failure = Some(Failure::new(
             Verdict::Expectation,
             EXPECTATION,
@@ -238,7 +241,7 @@ impl ScriptCursor {
                             script_messages::unexpected_outcome(client, &finished.outcome);
                         let explanation =
                             explanation::of_outcome(plan, permitted, &finished.outcome);
-                        return self.fail(plan, index, &message, explanation);
+                        return self.fail(plan, index, &message.into(), explanation);
                     }
                 }
                 Purpose::Value => self.finish_read(ctx, finished.outcome),

@@ -1,8 +1,6 @@
 //! The failure messages of script expectations.
 //!
-//! The shrinker takes the text before the first `;` as the identity of the failure, so observations
-//! that may change while shrinking come after a `;`. The fingerprint hashes these messages, so further
-//! detail belongs in the explanation that follows them.
+//! The fingerprint hashes these messages, so further detail belongs in the explanation that follows them.
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
@@ -15,6 +13,21 @@ use synod_scenario::plan::{Expectation, ExpectedOutcome};
 
 use super::operator::log::MembershipLog;
 use super::quorum_audit::format_nodes;
+
+/// The message of a failed step, in two parts.
+pub(super) struct Finding {
+    /// The part that shrinking preserves, such as `expected "k" to be "1"`.
+    pub expected: String,
+    /// The part that may change, such as `; it is "2"`. It is empty, or starts with `; `.
+    pub observed: String,
+}
+
+impl From<String> for Finding {
+    fn from(expected: String) -> Self {
+        let observed = String::new();
+        Self { expected, observed }
+    }
+}
 
 /// The state that was found when an expectation failed.
 pub(super) enum Observed<'a> {
@@ -40,7 +53,7 @@ pub(super) fn unmet(
     within: Option<Span>,
     throughout: Option<Span>,
     observed: &Observed<'_>,
-) -> String {
+) -> Finding {
     let period = match (within, throughout) {
         (_, Some(span)) => format!(" throughout {span}"),
         (Some(span), None) => format!(" within {span}"),
@@ -56,7 +69,8 @@ pub(super) fn unmet(
         Observed::Membership(log) => describe_membership(log),
         Observed::Leader(None) => "; no replica has been leader".to_owned(),
     };
-    format!("expected {}{period}{observed}", describe(expectation))
+    let expected = format!("expected {}{period}", describe(expectation));
+    Finding { expected, observed }
 }
 
 /// Returns the message for an expectation whose role has selected no replica.
@@ -76,12 +90,15 @@ pub(super) fn no_recipient(role: &ReplicaTarget) -> String {
 }
 
 /// Returns the message for a value expectation whose last read was not answered.
-pub(super) fn unread(expectation: &Expectation, was_ever_read: bool) -> String {
+pub(super) fn unread(expectation: &Expectation, was_ever_read: bool) -> Finding {
     let observed = match was_ever_read {
         true => "the last read was not answered",
         false => "no read was answered",
     };
-    format!("expected {}; {observed}", describe(expectation))
+    Finding {
+        expected: format!("expected {}", describe(expectation)),
+        observed: format!("; {observed}"),
+    }
 }
 
 /// Returns the message for an `invoke` step whose operation had none of the expected outcomes.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_check::checkers::filter::RECOVERY_TIME;
+use synod_check::internal::details_of;
 use synod_check::reason::Involved;
 use synod_check::trace::event::Stamp;
 use synod_check::trace::replica_summary::STATE_FIELDS;
@@ -117,16 +118,9 @@ pub(crate) fn of_typed_run(
     page
 }
 
-/// Returns the first event that the failure cites as `(#N)`, such as a wrong delivery or a lost message's write.
+/// Returns the first event that the failure cites, such as a wrong delivery or a lost message's write.
 fn named_event(seen: &SpacetimeRecorder, involved: &Involved) -> Option<EventPosition> {
-    let cited = |text: &String| {
-        text.strip_suffix(')')?
-            .rsplit_once("` (#")?
-            .1
-            .parse::<u64>()
-            .ok()
-    };
-    let number = involved.texts.iter().find_map(cited)?;
+    let number = *details_of(involved).cited_events.first()?;
     seen.rows()
         .find(|row| row.stamp.number == number)
         .map(|row| at(row.stamp))

@@ -81,11 +81,11 @@ impl ShrinkSearch<'_> {
         if self.case.should_stop() {
             return UNTRIED;
         }
-        match self.case.run_uncached(&without.clone().into()) {
-            Some((plan, record)) if self.case.reproduces(&plan, &record) => {
+        match self.case.uncached_trial(&without.clone().into()) {
+            Some((plan, trial)) if self.case.is_reproduced_by(&plan, &trial) => {
                 "  # free: the run also fails without it"
             }
-            Some((_, record)) if self.case.goal.is_met(&record) => KEPT,
+            Some((_, trial)) if trial.meets(&self.case.goal) => KEPT,
             _ => NEEDED,
         }
     }
@@ -111,10 +111,10 @@ impl ShrinkSearch<'_> {
                 continue;
             };
             let moved = amount.set(&brief, middle);
-            if let Some((plan, record)) = self.case.run_uncached(&moved.into())
-                && self.case.reproduces(&plan, &record)
+            if let Some((plan, trial)) = self.case.uncached_trial(&moved.into())
+                && self.case.is_reproduced_by(&plan, &trial)
             {
-                (self.best, self.record) = (plan, record);
+                (self.best, self.record) = (plan, trial.record);
                 (self.told)(&self.best, &self.case);
                 brief = self.case.scribe.minimal_file(&self.best);
             }
@@ -127,8 +127,8 @@ impl ShrinkSearch<'_> {
         if self.case.should_stop() {
             return None;
         }
-        let tried = self.case.run_uncached(&brief.clone().into());
-        Some(tried.is_some_and(|(plan, record)| self.case.reproduces(&plan, &record)))
+        let tried = self.case.uncached_trial(&brief.clone().into());
+        Some(tried.is_some_and(|(plan, trial)| self.case.is_reproduced_by(&plan, &trial)))
     }
 
     /// Returns the label that gives the range of values over which an amount still fails.

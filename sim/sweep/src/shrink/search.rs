@@ -107,9 +107,9 @@ pub fn round_trip_and_run(
         .scribe
         .round_trip(&for_single_run(plan).without_lines())
         .ok_or("the plan cannot be written as a reproducer")?;
-    let record = case.run(&plan);
-    if case.goal.is_met(&record) {
-        Ok((plan, record))
+    let trial = case.trial(&plan);
+    if trial.meets(&case.goal) {
+        Ok((plan, trial.record))
     } else {
         Err("the plan fails differently after it is written as a reproducer".to_owned())
     }

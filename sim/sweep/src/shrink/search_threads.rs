@@ -8,8 +8,9 @@ use synod_adapter::catalog;
 use synod_adapter::internal::allow_step_reuse;
 use synod_check::panics::catch_panic;
 use synod_core::internal::SteppedRun;
-use synod_core::run::{self, RunSpec};
-use synod_reports::record::RunRecord;
+use synod_core::run::{RunDetails, RunSpec, run_in_detail};
+
+use super::trial::{Trial, target_failure};
 
 /// The stack size of a thread in bytes, which equals that of a main thread.
 pub(super) const STACK: usize = 8 << 20;
@@ -30,13 +31,13 @@ pub(super) enum Extent {
 
 struct Worker {
     specs: Sender<(RunSpec, Extent)>,
-    records: Receiver<Option<RunRecord>>,
+    trials: Receiver<Option<Trial>>,
     thread: JoinHandle<()>,
 }
 
 impl Worker {
     fn start() -> Self {
-        let ((specs, inbox), (outbox, records)) = (mpsc::channel(), mpsc::channel());
+        let ((specs, inbox), (outbox, trials)) = (mpsc::channel(), mpsc::channel());
         let thread = thread::Builder::new().stack_size(STACK).spawn(move || {
             allow_step_reuse();
             let _ = inbox
@@ -45,7 +46,7 @@ impl Worker {
         });
         Self {
             specs,
-            records,
+            trials,
             thread: thread.expect("a thread can be started"),
         }
     }
@@ -77,24 +78,27 @@ impl Drop for SearchThreads {
     }
 }
 
-fn run_here(spec: &RunSpec, extent: Extent) -> Option<RunRecord> {
-    catch_panic(|| match extent {
-        Extent::Whole => Some(run::run(spec).record),
-        Extent::FaultPhase => SteppedRun::start(spec).map(SteppedRun::finish_fault_phase),
-    })
-    .ok()?
+fn run_here(spec: &RunSpec, extent: Extent) -> Option<Trial> {
+    let mut details = RunDetails::default();
+    let record = catch_panic(|| match extent {
+        Extent::Whole => Some(run_in_detail(spec, &mut details).record),
+        Extent::FaultPhase => Some(SteppedRun::start(spec)?.finish_fault_phase(&mut details.trace)),
+    });
+    let record = record.ok()??;
+    let failure = target_failure(&record, &details.trace);
+    Some(Trial { record, failure })
 }
 
 /// Runs `extent` of `spec` on a kept thread, or else all of it here. Returns `None` if a panic escapes the run.
-pub(super) fn run(spec: RunSpec, extent: Extent) -> Option<RunRecord> {
+pub(super) fn run(spec: RunSpec, extent: Extent) -> Option<Trial> {
     let Some(worker) = idle().as_mut().map(Vec::pop) else {
         return run_here(&spec, Extent::Whole);
     };
     let worker = worker.unwrap_or_else(Worker::start);
     worker.specs.send((spec, extent)).ok()?;
-    let record = worker.records.recv().ok()?;
+    let trial = worker.trials.recv().ok()?;
     if let Some(idle) = &mut *idle() {
         idle.push(worker);
     }
-    record
+    trial
 }

@@ -14,14 +14,15 @@ use std::sync::{Mutex, PoisonError};
 use synod_adapter::catalog;
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::RunSpec;
-use synod_reports::fingerprint::{BEYOND_CONTRACT, split_site};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search_threads::{self, Extent, STACK};
+use crate::shrink::trial::{Trial, target_failure};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
@@ -36,34 +37,6 @@ pub struct TargetFailure {
     /// What distinguishes failures of the same check: the source location of an assertion or panic,
     /// the text of an expectation, or the check that failed inside an audit's fork.
     pub site: Option<String>,
-}
-
-impl TargetFailure {
-    /// Returns the failure of a run, or `None` if it did not fail.
-    #[must_use]
-    pub fn of(record: &RunRecord) -> Option<Self> {
-        let check = record
-            .check
-            .clone()
-            .filter(|_| record.verdict.is_failure())?;
-        let message = record.message.as_deref().unwrap_or_default();
-        let site = match check.as_str() {
-            EXPECTATION => Some(expected(message)),
-            FENCING_AUDIT | LAST_QUORUM_AUDIT => check_inside(message),
-            _ => split_site(message).1,
-        };
-        Some(Self {
-            class: record.verdict,
-            site: site.map(str::to_owned),
-            check,
-        })
-    }
-
-    /// Returns whether `record` has this failure.
-    #[must_use]
-    pub fn is_met(&self, record: &RunRecord) -> bool {
-        Self::of(record).as_ref() == Some(self)
-    }
 }
 
 /// A plan to try.
@@ -85,20 +58,6 @@ impl From<ReproFile> for Candidate {
     fn from(brief: ReproFile) -> Self {
         Self::File(Box::new(brief))
     }
-}
-
-/// Extracts the expectation from a failure message, without its location and the observed result.
-fn expected(message: &str) -> &str {
-    let message = message.strip_prefix(BEYOND_CONTRACT).unwrap_or(message);
-    let what = message.split_once(": ").map_or(message, |(_, what)| what);
-    what.split_once(';').map_or(what, |(what, _)| what)
-}
-
-/// Extracts the check that an audit's message names in parentheses. A message about missing
-/// replies names none.
-pub(crate) fn check_inside(message: &str) -> Option<&str> {
-    let (before, _) = message.split_once("): ")?;
-    before.rsplit_once('(').map(|(_, check)| check)
 }
 
 /// The context of a failed expectation, which shrinking must preserve. Without the steps before
@@ -207,11 +166,10 @@ impl TrialRunner<'_> {
     }
 
     /// Returns whether a run reproduces the failure, in the same context and for the same reason.
-    #[must_use]
-    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
+    pub(crate) fn is_reproduced_by(&self, plan: &Plan, trial: &Trial) -> bool {
         let ground = self.ground.as_ref();
-        self.goal.is_met(record)
-            && ground.is_none_or(|ground| ground.is_preserved_by(plan, record))
+        trial.meets(&self.goal)
+            && ground.is_none_or(|ground| ground.is_preserved_by(plan, &trial.record))
             && !(self.is_by_the_bug && self.fails_without_bug(plan))
     }
 
@@ -226,7 +184,7 @@ impl TrialRunner<'_> {
             bug: None,
             ..self.spec.clone()
         };
-        run_plan(&spec, plan, Extent::Whole).verdict.is_failure()
+        run_plan(&spec, plan, Extent::Whole).failure.is_some()
     }
 
     /// Describes the replicas that stay faulty after the heal. Returns `None` if there are none, or
@@ -250,8 +208,7 @@ impl TrialRunner<'_> {
 
     /// Runs a plan. A panic that escapes the run counts as a pass, because it cannot be reproduced as
     /// a verdict.
-    #[must_use]
-    pub fn run(&self, plan: &Plan) -> RunRecord {
+    pub(crate) fn trial(&self, plan: &Plan) -> Trial {
         run_plan(&self.spec, plan, Extent::Whole)
     }
 
@@ -341,21 +298,21 @@ impl TrialRunner<'_> {
     }
 
     /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
-    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
-        let mut records = Vec::new();
+    pub(crate) fn trials(&mut self, plans: &[Plan]) -> Vec<Option<Trial>> {
+        let mut trials = Vec::new();
         for chunk in plans.chunks(CHUNK) {
             if self.should_stop() {
                 break;
             }
-            records.extend(self.in_parallel(chunk.len(), &|place| Some(self.run(&chunk[place]))));
-            let new = &records[records.len() - chunk.len()..];
-            for record in new.iter().flatten() {
+            let new = self.in_parallel(chunk.len(), &|place| Some(self.trial(&chunk[place])));
+            for trial in new.iter().flatten() {
                 self.spent.runs += 1;
-                self.spent.events += record.events;
+                self.spent.events += trial.record.events;
             }
+            trials.extend(new);
         }
-        records.resize_with(plans.len(), || None);
-        records
+        trials.resize_with(plans.len(), || None);
+        trials
     }
 
     fn attempt(&self, candidate: &Candidate) -> Tried {
@@ -370,22 +327,22 @@ impl TrialRunner<'_> {
             FENCING_AUDIT | LAST_QUORUM_AUDIT => Extent::FaultPhase,
             _ => Extent::Whole,
         };
-        let record = Box::new(run_plan(&self.spec, &plan, extent));
+        let trial = run_plan(&self.spec, &plan, extent);
         Tried::Ran {
             name,
-            fails: self.reproduces(&plan, &record),
+            fails: self.is_reproduced_by(&plan, &trial),
             plan: Box::new(plan),
-            record,
+            record: Box::new(trial.record),
         }
     }
 
     /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
-    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
+    pub(crate) fn uncached_trial(&mut self, candidate: &Candidate) -> Option<(Plan, Trial)> {
         let plan = self.plan_of(candidate)?;
-        let record = self.run(&plan);
+        let trial = self.trial(&plan);
         self.spent.runs += 1;
-        self.spent.events += record.events;
-        Some((plan, record))
+        self.spent.events += trial.record.events;
+        Some((plan, trial))
     }
 
     fn plan_of(&self, candidate: &Candidate) -> Option<Plan> {
@@ -396,14 +353,58 @@ impl TrialRunner<'_> {
     }
 }
 
+// These released methods have only a record, so they read the failure from its message.
+impl TargetFailure {
+    /// Returns the failure of a run, or `None` if it did not fail.
+    #[must_use]
+    pub fn of(record: &RunRecord) -> Option<Self> {
+        target_failure(record, &TypedTrace::default())
+    }
+
+    /// Returns whether `record` has this failure.
+    #[must_use]
+    pub fn is_met(&self, record: &RunRecord) -> bool {
+        Self::of(record).as_ref() == Some(self)
+    }
+}
+
+impl TrialRunner<'_> {
+    /// Returns whether a run reproduces the failure, in the same context and for the same reason.
+    #[must_use]
+    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
+        let (record, failure) = (record.clone(), TargetFailure::of(record));
+        self.is_reproduced_by(plan, &Trial { record, failure })
+    }
+
+    /// Runs a plan. A panic that escapes the run counts as a pass.
+    #[must_use]
+    pub fn run(&self, plan: &Plan) -> RunRecord {
+        self.trial(plan).record
+    }
+
+    /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
+    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
+        let trials = self.trials(plans).into_iter();
+        trials.map(|trial| Some(trial?.record)).collect()
+    }
+
+    /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
+    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
+        let (plan, trial) = self.uncached_trial(candidate)?;
+        Some((plan, trial.record))
+    }
+}
+
 /// Runs `plan`. A panic that escapes the run gives a passing record.
-fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> RunRecord {
+fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> Trial {
     let spec = RunSpec {
         plan: plan.clone(),
         ..spec.clone()
     };
-    let blank = || RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
-    search_threads::run(spec, extent).unwrap_or_else(blank)
+    search_threads::run(spec, extent).unwrap_or_else(|| Trial {
+        record: RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass),
+        failure: None,
+    })
 }
 
 fn hash_of(plan: &Plan) -> u64 {

@@ -37,7 +37,7 @@ fn panic_is_attributed_by_its_location() {
     let cause = |message: &str| {
         let mut record = record(Verdict::Pass, None);
         Cause::SubjectPanic.fail(&mut record, message.to_owned());
-        attribute_panic(&mut record);
+        attribute_panic(&mut record, &TypedTrace::default());
         Cause::of(&record)
     };
     let (subject, harness) = (Some(Cause::SubjectPanic), Some(Cause::HarnessPanic));

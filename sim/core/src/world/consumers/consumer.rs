@@ -7,6 +7,7 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::internal::feed::{ConsumerOperation, ConsumerRequest, Feed};
 use synod_adapter::time::{Instant, Span};
 use synod_check::internal::CONSUMER_LINE;
+use synod_check::trace::notice::Notice;
 use synod_scenario::choices::Topic;
 use synod_scenario::internal::{ConsumerSettings, ConsumerStart};
 
@@ -141,6 +142,7 @@ impl Consumer {
     }
 
     pub fn log(&self, cluster: &mut DynCluster<'_>, text: Arguments<'_>) {
+        cluster.ctx.notify(&Notice::Consumer(self.client));
         cluster.ctx.trace(
             self.node,
             CONSUMER_LINE,

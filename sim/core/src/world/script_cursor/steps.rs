@@ -26,7 +26,7 @@ enum StepStatus {
     Complete,
     Pending,
     /// Holds what was expected and seen, and why that does not count.
-    Failed(String, String),
+    Failed(script_messages::Finding, String),
 }
 
 impl StepStatus {
@@ -193,7 +193,7 @@ impl ScriptCursor {
                     .filter(|_| invoke.is_some_and(|it| self.expecting.includes(&it.verb)))
                 {
                     Some(role) => StepStatus::Failed(
-                        script_messages::no_recipient(role),
+                        script_messages::no_recipient(role).into(),
                         explanation::of_empty_role(Some(role)).to_owned(),
                     ),
                     None => StepStatus::Complete,
@@ -234,7 +234,7 @@ impl ScriptCursor {
                     Some(false) if expired || throughout.is_some() => {
                         if !has_replicas {
                             return StepStatus::Failed(
-                                script_messages::empty_role(what),
+                                script_messages::empty_role(what).into(),
                                 explanation::of_empty_role(quantified_replicas(what)).to_owned(),
                             );
                         }
