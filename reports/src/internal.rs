@@ -18,11 +18,12 @@ use crate::triage::{self, Issue, SweepDescription};
 pub fn issue(
     program: &str,
     failure: &Failure,
+    details: &FailureDetails,
     preceded: Option<&FailureCorrelations>,
     shrunk: Option<&str>,
     sweep: &SweepDescription<'_>,
 ) -> Issue {
-    triage::draft(program, failure, preceded, shrunk, sweep)
+    triage::draft(program, failure, details, preceded, shrunk, sweep)
 }
 
 /// Returns the fingerprint of those failures with `fingerprint` that meet `condition`.

@@ -5,7 +5,8 @@ use serde::Serialize;
 
 use crate::aliases::{CHECKS, SCENARIOS};
 use crate::correlation::FailureCorrelations;
-use crate::fingerprint::{untagged, without_fork};
+use crate::fingerprint::untagged;
+use crate::internal::FailureDetails;
 use crate::internal::command;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
@@ -80,13 +81,15 @@ pub fn issue(
     sweep: &SweepDescription<'_>,
 ) -> Issue {
     let program = command::installed().unwrap_or(command::BUILT_IN);
-    draft(program, failure, preceded, shrunk, sweep)
+    let details = FailureDetails::of_message(&failure.check, &failure.message);
+    draft(program, failure, &details, preceded, shrunk, sweep)
 }
 
 /// Drafts an issue whose commands start with `program`.
 pub(crate) fn draft(
     program: &str,
     failure: &Failure,
+    details: &FailureDetails,
     preceded: Option<&FailureCorrelations>,
     shrunk: Option<&str>,
     sweep: &SweepDescription<'_>,
@@ -154,7 +157,7 @@ pub(crate) fn draft(
     }
     Issue {
         fingerprint: fingerprint.clone(),
-        title: title(check, message),
+        title: title(check, details.in_fork.as_ref().unwrap_or(message)),
         marker,
         body,
         runs: failure.count,
@@ -162,7 +165,7 @@ pub(crate) fn draft(
 }
 
 fn title(check: &str, message: &str) -> String {
-    let first = without_fork(message).lines().next().unwrap_or_default();
+    let first = message.lines().next().unwrap_or_default();
     // Some messages begin with the check's name.
     let rest = first
         .strip_prefix(check)

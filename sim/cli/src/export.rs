@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use synod_adapter::{FileName, server};
 use synod_check::trace::event_log::Line;
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::{RunSpec, disk_images};
 
 use crate::terminal::CommandError;
@@ -21,27 +22,31 @@ pub(crate) fn check_folder(folder: &Path) -> Result<(), CommandError> {
     )))
 }
 
-/// Writes the state at the end of `events`, which are the first events of the run `spec`, and the `stacks`
+/// Writes the state at the end of `events`, which are the first events of the run `spec`, and the stacks
 /// at its failure.
 pub(crate) fn write(
     folder: &Path,
     spec: &RunSpec,
     events: &[Line],
-    stacks: &BTreeMap<String, Vec<String>>,
+    trace: &TypedTrace,
 ) -> io::Result<()> {
     disk_images::at_event(
         spec,
         events.last().map_or(0, |it| it.number),
         &mut |node, images| {
-            let (folder, prefix) = (folder.join(node.to_string()), format!("{node} logs: "));
+            let name = node.to_string();
+            let folder = folder.join(&name);
             write_files(&folder.join("data"), &images.visible)?;
             write_files(&folder.join("synced"), &images.durable)?;
-            if let Some(lines) = stacks.get(&node.to_string()) {
+            if let Some(lines) = trace.stacks.get(&name) {
                 fs::write(folder.join("stacks.txt"), lines.join("\n") + "\n")?;
             }
-            let lines = events
-                .iter()
-                .filter_map(|it| Some(format!("{} {}\n", it.time, it.text.strip_prefix(&prefix)?)));
+            let log = events.iter().zip(&trace.events);
+            let lines = log
+                .filter(|(line, _)| line.about.nodes.contains(&name))
+                .filter_map(|(line, event)| {
+                    Some(format!("{} {}\n", line.time, event.output.as_ref()?))
+                });
             fs::write(folder.join("log.txt"), String::from_iter(lines))
         },
     )

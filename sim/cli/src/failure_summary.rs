@@ -44,6 +44,7 @@ use synod_sweep::rerecord::typed_trace;
 pub(crate) use self::rows::shortened;
 use crate::event_filter::EventFilter;
 use counterexample::Counterexample;
+pub(crate) use lines::is_replica;
 use lines::{Entry, final_states};
 pub(crate) use scenario::scenario_of;
 use suspects::{Mentions, Suspects, add_new};

@@ -4,11 +4,14 @@ use std::net::{Ipv4Addr, TcpListener};
 
 use clap::Args;
 use synod_adapter::{Node, server};
+use synod_check::internal::FORK;
 use synod_check::trace::event_log::Line;
+use synod_check::trace::event_record::{EventKind, EventRecord};
 use synod_core::internal::SteppedRun;
 use synod_core::run::RunSpec;
 use synod_reports::record::RunRecord;
 
+use crate::failure_summary::is_replica;
 use crate::terminal::{CommandError, note, print_stderr, shell_quote};
 
 #[derive(Args, Clone, Debug)]
@@ -23,6 +26,41 @@ pub(crate) struct GdbOptions {
     /// The replica's process to debug [default: the one with the most threads]
     #[arg(long, env = "SYNOD_GDB_PROCESS", value_name = "PID", requires = "gdb")]
     gdb_process: Option<u32>,
+}
+
+/// Where gdb attaches to a run.
+#[derive(PartialEq, Eq, Debug, Default)]
+pub(crate) struct AttachPoint {
+    /// The number of the event.
+    pub event: u64,
+    /// The replica of that event, or else of the latest event that has one. For a message from r1 to r2, it is r1 at
+    /// the send and r2 at the delivery.
+    pub replica: Option<String>,
+    pub is_boot: bool,
+    /// The event at which an audit's fork has begun, which is at most `event`.
+    pub fork: Option<u64>,
+}
+
+impl AttachPoint {
+    /// Returns the point at the last of `lines`, which are a prefix of the event log that has `records`.
+    pub fn after(lines: &[Line], records: &[EventRecord]) -> Self {
+        assert!(lines.len() <= records.len(), "a line has no record");
+        let mut point = Self::default();
+        for (line, record) in lines.iter().zip(records) {
+            let mut replicas = line.about.nodes.iter().filter(|name| is_replica(name));
+            let replica = match &record.kind {
+                EventKind::Fault(_, fault) => {
+                    point.fork = point.fork.or((fault.name() == FORK).then_some(line.number));
+                    fault.replicas().next().map(|node| node.to_string())
+                }
+                EventKind::Delivery => replicas.next_back().cloned(),
+                _ => replicas.next().cloned(),
+            };
+            point.replica = replica.or(point.replica);
+            (point.event, point.is_boot) = (line.number, record.boot.is_some());
+        }
+        point
+    }
 }
 
 impl GdbOptions {
@@ -40,28 +78,20 @@ impl GdbOptions {
         &self,
         spec: &RunSpec,
         events: &[Line],
+        records: &[EventRecord],
         wanted: Option<&str>,
     ) -> Result<RunRecord, CommandError> {
-        let replicas = || (0..spec.plan.cluster.replicas).map(Node);
-        let named = |name: &str| replicas().find(|node| node.to_string() == name);
-        let node = match wanted {
-            Some(name) => named(name),
-            None => events
-                .iter()
-                .rev()
-                .find_map(|line| line.text.split([' ', ':']).find_map(named)),
-        };
+        let point = AttachPoint::after(events, records);
+        let name = wanted.or(point.replica.as_deref());
+        let mut replicas = (0..spec.plan.cluster.replicas).map(Node);
+        let node = replicas.find(|node| Some(&*node.to_string()) == name);
         let node = node.ok_or_else(|| {
             CommandError::usage("--gdb needs a replica of this run; use --node r1, for example")
         })?;
-        let event = events.last().map_or(0, |line| line.number);
-        if let Some(fork) = events
-            .iter()
-            .find(|line| line.text.starts_with("fork of the run"))
-        {
+        let event = point.event;
+        if let Some(fork) = point.fork {
             note(&format!(
-                "gdb cannot follow the audit that begins at event #{}, and attaches before it",
-                fork.number
+                "gdb cannot follow the audit that begins at event #{fork}, and attaches before it"
             ));
         }
         let start = || {
@@ -69,10 +99,7 @@ impl GdbOptions {
         };
         let (steps, mut run) = (start()?.run_through(event), start()?);
         // Before a boot, there is no process, or that of the last boot.
-        let is_boot = events
-            .last()
-            .is_some_and(|line| matches!(line.text.split(' ').nth(1), Some("starts" | "restarts")));
-        (usize::from(!is_boot)..steps).for_each(|_| _ = run.step());
+        (usize::from(!point.is_boot)..steps).for_each(|_| _ = run.step());
         loop {
             if let Some(system) = run.operating_system(node)
                 && let processes @ [_, ..] = &system.processes()[..]

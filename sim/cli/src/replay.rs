@@ -10,7 +10,7 @@ use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
-use synod_core::run::{Recording, RunSpec};
+use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::internal::reach::is_reach_key;
@@ -19,7 +19,7 @@ use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
-use synod_sweep::internal::Invocation;
+use synod_sweep::internal::{Invocation, report_html};
 use synod_sweep::job::{DetailedReport, JobReport};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
@@ -141,10 +141,12 @@ fn try_run(
             record: Recording::Story,
             ..spec_of(arguments)?
         };
-        let log = synod_core::run::run(&spec).tale;
+        let mut details = RunDetails::default();
+        let log = run_in_detail(&spec, &mut details).tale;
         arguments.debugger.debug(
             &spec,
             arguments.look.until_stop(&log)?,
+            &details.trace.events,
             arguments.narrow.node(),
         )?;
     }
@@ -186,7 +188,7 @@ fn try_run(
         }
     }
     if let Some(out) = &arguments.out {
-        write(out, report, again).map_err(CommandError::unwritten(out))?;
+        write(out, report, &trace, again).map_err(CommandError::unwritten(out))?;
     }
     let spec_for = |option: &str| {
         if record.verdict == Verdict::Lost {
@@ -198,7 +200,7 @@ fn try_run(
     };
     if let Some(folder) = &arguments.export {
         let events = arguments.look.until_stop(&report.tale)?;
-        export::write(folder, &spec_for("--export")?, events, &trace.stacks)
+        export::write(folder, &spec_for("--export")?, events, &trace)
             .map_err(CommandError::unwritten(folder))?;
         print_stderr(&format!("Exported to: {}", folder.display()));
     }
@@ -211,10 +213,12 @@ fn try_run(
     }
     if arguments.debugger.gdb {
         let events = arguments.look.until_stop(&report.tale)?;
-        let debugged =
-            arguments
-                .debugger
-                .debug(&spec_for("--gdb")?, events, arguments.narrow.node())?;
+        let debugged = arguments.debugger.debug(
+            &spec_for("--gdb")?,
+            events,
+            &trace.events,
+            arguments.narrow.node(),
+        )?;
         if debugged.digest != record.digest {
             return Ok(fail(
                 exit::NONDETERMINISTIC,
@@ -336,7 +340,7 @@ pub fn replay_run(
 }
 
 /// As [`replay_run`], with the typed trace.
-fn execute(
+pub(crate) fn execute(
     which: &RunSelector,
     options: &RunOptions,
     work: &WorkerOptions,
@@ -562,7 +566,7 @@ fn check_output(arguments: &ReplayArgs) -> Result<(), CommandError> {
     Ok(OutputGuard::new(inputs).folder("--out", out, FILES)?)
 }
 
-fn write(out: &Path, report: &JobReport, again: &str) -> std::io::Result<()> {
+fn write(out: &Path, report: &JobReport, trace: &TypedTrace, again: &str) -> std::io::Result<()> {
     std::fs::create_dir_all(out)?;
     let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, LogDepth::Wire));
     let contents = [
@@ -570,7 +574,7 @@ fn write(out: &Path, report: &JobReport, again: &str) -> std::io::Result<()> {
         &report.history,
         &tale,
         &tale,
-        &report.html(again),
+        &report_html(report, trace, again),
     ];
     for (name, content) in FILES.into_iter().zip(contents) {
         match content {

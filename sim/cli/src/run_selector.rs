@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
-use synod_core::run::{RunSpec, run};
+use synod_core::run::{RunDetails, RunSpec, run_in_detail};
 use synod_reports::aliases::CHECKS;
 use synod_reports::record::{NO_DIGEST, RunRecord};
 use synod_scenario::library::split_cell;
 use synod_scenario::plan::run_length;
+use synod_sweep::internal::target_failure;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::memory_limit;
 use synod_sweep::result_folder::REPRO_FILE;
@@ -145,10 +146,11 @@ impl RunSelector {
         memory_limit::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
         let recorded_check = check.map(str::to_owned);
         let (mut spec, judges) = run_spec(&settings, drawn);
-        let outcome = run(&spec);
+        let mut details = RunDetails::default();
+        let outcome = run_in_detail(&spec, &mut details);
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let record = outcome.record;
-        let Some(goal) = TargetFailure::of(&record) else {
+        let Some(goal) = target_failure(&record, &details.trace) else {
             let verdict = record.verdict.name();
             let mut message = format!("there is nothing to {action}: the run ended as `{verdict}`");
             if recorded_check.as_deref() == Some(DETERMINISM) {

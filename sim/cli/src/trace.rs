@@ -5,16 +5,18 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use synod_check::trace::event_log::{LogDepth, text_of};
+use synod_check::trace::event_record::TypedTrace;
 use synod_reports::fingerprint::untagged;
 use synod_reports::page::perfetto::perfetto;
 use synod_sweep::atomic_file::write_atomically;
+use synod_sweep::internal::report_html;
 use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::page::run::REPORT_ROWS_MAX;
 use synod_sweep::settings::Artifacts;
 
 use crate::options::{GlobalOptions, RunOptions, WorkerOptions};
-use crate::replay::{ReplayedRun, exit_status, replay_run};
+use crate::replay::{ReplayedRun, execute, exit_status};
 use crate::run_selector::RunSelector;
 use crate::terminal::{CommandError, fail, print, print_stderr};
 
@@ -77,9 +79,15 @@ fn try_run(arguments: &TraceArgs, global: &GlobalOptions) -> Result<u8, CommandE
         Form::Html => Artifacts::Page(REPORT_ROWS_MAX),
         Form::Perfetto => Artifacts::Page(PERFETTO_ROWS),
     };
-    let replayed = replay_run(&arguments.which, &arguments.run, &arguments.work, keep)?;
+    let (replayed, trace) = execute(
+        &arguments.which,
+        &arguments.run,
+        &arguments.work,
+        keep,
+        false,
+    )?;
     let ReplayedRun { report, again, .. } = &replayed;
-    let Some(output) = export(arguments.form, report, again) else {
+    let Some(output) = export(arguments.form, report, &trace, again) else {
         let record = &report.line.record;
         let message = untagged(record.message.as_deref().unwrap_or("nothing was recorded"));
         let ended = format!("{}: {message}", record.verdict.name());
@@ -102,9 +110,9 @@ fn try_run(arguments: &TraceArgs, global: &GlobalOptions) -> Result<u8, CommandE
 }
 
 /// Returns the run in the given format, or `None` if nothing was recorded, as after a hang.
-fn export(form: Form, report: &JobReport, again: &str) -> Option<String> {
+fn export(form: Form, report: &JobReport, trace: &TypedTrace, again: &str) -> Option<String> {
     match form {
-        Form::Html => report.html(again),
+        Form::Html => report_html(report, trace, again),
         Form::Perfetto => {
             let mut page = report.page.clone()?;
             page.reproduce = Some(again.to_owned());

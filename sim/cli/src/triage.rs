@@ -9,6 +9,7 @@ use synod_reports::internal::{command, issue};
 use synod_reports::summary::{Failure, ResourceUsage};
 use synod_reports::tally::Tally;
 use synod_reports::triage::{Issue, SweepDescription};
+use synod_sweep::internal::stored_details;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{
     self, SHRUNK_FILE, failure_folder, read_info, stored_fingerprint,
@@ -85,7 +86,7 @@ fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
     Ok(())
 }
 
-fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
+pub(crate) fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
     let info = read_info(folder)?;
     let (mut tally, mut precedes) = (
         Tally::with_known_failures(&info.known),
@@ -127,7 +128,15 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
                 scenario: shell_quote(&info.settings.argument_for(&failure.scenario)),
                 ..failure.clone()
             };
-            issue(program, &failure, preceded, shrunk.as_deref(), &sweep)
+            let details = stored_details(folder, &failure);
+            issue(
+                program,
+                &failure,
+                &details,
+                preceded,
+                shrunk.as_deref(),
+                &sweep,
+            )
         })
         .collect())
 }

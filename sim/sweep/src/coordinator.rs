@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
@@ -135,7 +136,7 @@ pub fn sweep(
                 .entry(report.line.record.scenario.clone())
                 .or_default() += cpu;
             if FailureReruns::is_rerun(&report) {
-                recorder.save_rerun(&mut repeats, &report);
+                recorder.save_rerun(&mut repeats, &report, &done.trace);
                 return ControlFlow::Continue(());
             }
             spent.runs += 1;
@@ -174,7 +175,7 @@ pub fn sweep(
                 let worked = again.work_for(&invocation, place_of_work, &mut next, &mut |done| {
                     let report = done.report;
                     spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
-                    recorder.save_rerun(&mut repeats, &report);
+                    recorder.save_rerun(&mut repeats, &report, &done.trace);
                     ControlFlow::Continue(())
                 });
                 if let Err(HarnessError(reason)) = worked {
@@ -284,9 +285,14 @@ impl ResultRecorder<'_> {
     }
 
     /// Saves the artifacts of a re-run.
-    fn save_rerun(&mut self, repeats: &mut FailureReruns<'_>, report: &JobReport) {
+    fn save_rerun(
+        &mut self,
+        repeats: &mut FailureReruns<'_>,
+        report: &JobReport,
+        trace: &TypedTrace,
+    ) {
         if let Some(folder) = self.folder.as_deref_mut()
-            && let Err(error) = repeats.save(&self.tally, folder, report)
+            && let Err(error) = repeats.save_run(&self.tally, folder, report, trace)
         {
             self.error
                 .get_or_insert_with(|| format!("{}: {error}", folder.path().display()));

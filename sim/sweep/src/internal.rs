@@ -3,14 +3,26 @@
 use std::fs;
 use std::path::Path;
 
+use synod_check::internal::details_of;
+use synod_check::trace::event_record::TypedTrace;
+use synod_reports::internal::FailureDetails;
+use synod_reports::page::html::html;
+use synod_reports::page::model::Page;
+use synod_reports::summary::Failure;
+
 pub use crate::invocation::Invocation;
+use crate::job::JobReport;
 pub use crate::page::witnesses::witnesses;
-use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, read_field};
+use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, failure_folder, read_field};
 pub use crate::shrink::search_threads::SearchThreads;
+pub use crate::shrink::trial::target_failure;
 pub use crate::shrunk_cause::{duplicates, fault_of_audit};
 
 /// The file beside a reproducer that has the best result so far, while a sweep shrinks it.
 pub const PARTLY_SHRUNK_FILE: &str = "partly-shrunk.toml";
+
+/// The file beside a reproducer that has its [`FailureDetails`].
+pub const DETAILS_FILE: &str = "failure.json";
 
 /// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
 /// engine is built in or the folder is from release 0.1.3 or older.
@@ -28,4 +40,26 @@ pub fn engine_of_reproducers(folder: &Path) -> Option<(&'static str, String)> {
     let file: toml::Table = text.parse().ok()?;
     let value = |key| Some((key, file.get("repro")?.get(key)?.as_str()?.to_owned()));
     value("server").or_else(|| value("exec"))
+}
+
+/// Renders the HTML report of a job, or returns `None` if the job did not keep its data. `command` is
+/// the command line that repeats the run.
+#[must_use]
+pub fn report_html(report: &JobReport, trace: &TypedTrace, command: &str) -> Option<String> {
+    let page = Page {
+        reproduce: Some(command.to_owned()),
+        ..report.page.clone()?
+    };
+    Some(match &trace.failure {
+        Some(failure) => synod_reports::internal::html(&page, &details_of(failure)),
+        None => html(&page),
+    })
+}
+
+/// Returns the details of a failure in the result `folder`. The folder of an earlier release has only its message.
+#[must_use]
+pub fn stored_details(folder: &Path, failure: &Failure) -> FailureDetails {
+    let file = failure_folder(folder, &failure.fingerprint).join(DETAILS_FILE);
+    let of_message = || FailureDetails::of_message(&failure.check, &failure.message);
+    read_field(&file, "").unwrap_or_else(of_message)
 }

@@ -3,13 +3,14 @@
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::internal::Runner;
+use synod_check::internal::details_of;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
-use synod_core::run::final_verdict::{self, Cause, Rerun};
+use synod_core::internal::decide_in_detail;
+use synod_core::run::final_verdict::Rerun;
 use synod_core::run::{Recording, RunDetails, RunSpec};
 use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::line::ResultLine;
-use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::value::name;
@@ -24,7 +25,7 @@ use crate::lost_run;
 use crate::page::run as page;
 use crate::result_folder::failure_folder;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
-use crate::shrink::trial_runner::TargetFailure;
+use crate::shrink::trial::target_failure;
 use crate::shrink_job::{ShrinkResult, shrink_and_save};
 use crate::source::{
     LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
@@ -83,17 +84,6 @@ impl JobReport {
             origin: None,
         }
     }
-
-    /// Renders the HTML report, or returns `None` if the job did not keep its data. `command` is
-    /// the command line that repeats the run.
-    #[must_use]
-    pub fn html(&self, command: &str) -> Option<String> {
-        let page = Page {
-            reproduce: Some(command.to_owned()),
-            ..self.page.clone()?
-        };
-        Some(html(&page))
-    }
 }
 
 /// A [`JobReport`] with the artifacts that it lacks, because it cannot gain fields.
@@ -102,7 +92,7 @@ impl JobReport {
 pub struct DetailedReport {
     /// The report.
     pub report: JobReport,
-    /// The typed form of [`JobReport::tale`] and of the failure.
+    /// The typed form of [`JobReport::tale`] and of the failure. After shrinking, that is the shrunk run's failure.
     pub trace: TypedTrace,
 }
 
@@ -174,17 +164,11 @@ pub(crate) fn execute_for(
         } else {
             Rerun::Skip
         };
-        // Only the first execution has details; later ones belong to the determinism check.
-        let mut first = Some(&mut details);
-        let decided = final_verdict::decide(&spec, rerun, &mut |spec| match first.take() {
-            Some(details) => source.run_in_detail(spec, details),
-            None => source.run(spec),
+        let decided;
+        (decided, details) = decide_in_detail(&spec, rerun, &mut |spec, details| {
+            source.run_in_detail(spec, details)
         });
         let mut outcome = decided.outcome;
-        if let Some(Cause::Nondeterminism | Cause::MissingFailure) = Cause::of(&outcome.record) {
-            // The final verdict has replaced the run's own failure.
-            details.trace.failure = None;
-        }
         if let Some(runner) = runner.as_deref() {
             review_run(runner, &mut outcome.record, &mut || drop(source.run(&spec)))?;
         }
@@ -209,7 +193,16 @@ pub(crate) fn execute_for(
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
         if let Some(subject) = engine {
-            crate::markers::add_unreached_assertions(&mut line.record, subject);
+            let violated = details
+                .trace
+                .failure
+                .as_ref()
+                .and_then(|failure| details_of(failure).assertion);
+            crate::markers::add_unreached_assertions(
+                &mut line.record,
+                subject,
+                violated.as_deref(),
+            );
             if source.is_adaptive(&item.target) {
                 crate::markers::add_settings(&mut line.record, &spec.plan, subject);
             }
@@ -244,14 +237,15 @@ pub(crate) fn execute_for(
             let progress = invocation
                 .folder()
                 .map(|folder| failure_folder(folder, &fingerprint).join(PARTLY_SHRUNK_FILE));
-            let shrunk = TargetFailure::of(&report.line.record)
+            let shrunk = target_failure(&report.line.record, &details.trace)
                 .ok_or_else(|| "the failure did not recur".to_owned())
                 .and_then(|goal| {
                     shrink_and_save(&spec, &metadata(), goal, budget, progress.as_deref())
                 });
             let file = shrunk.as_ref().ok().map(|it| &it.file);
-            report.page =
-                file.and_then(|file| page_of_reproducer(source, file, &report.line.record));
+            report.page = file.and_then(|file| {
+                page_of_reproducer(source, file, &report.line.record, &mut details.trace)
+            });
             report.shrunk = Some(shrunk);
         }
     }
@@ -290,11 +284,12 @@ fn review_run(
     Ok(())
 }
 
-/// Runs a reproducer of the run `original`, and returns the data of its HTML report.
+/// Runs a reproducer of the run `original`, stores its failure in `trace`, and returns the data of its HTML report.
 fn page_of_reproducer(
     source: &mut dyn PlanSource,
     text: &str,
     original: &RunRecord,
+    trace: &mut TypedTrace,
 ) -> Option<Page> {
     let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
     spec.record = Recording::Everything;
@@ -302,6 +297,7 @@ fn page_of_reproducer(
     let outcome = source.run_in_detail(&spec, &mut details);
     let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
     let (involved, history) = (details.trace.involved(record), outcome.history.as_deref());
+    trace.failure = details.trace.failure;
     Some(page::of_typed_run(
         record,
         &involved,

@@ -7,9 +7,8 @@ use synod_adapter::assert::collector::{always_compiled_in, compiled_in};
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 use synod_reports::internal::Family::{Always, Sometimes};
-use synod_reports::markers::{setting_key, violated_assertion};
+use synod_reports::markers::setting_key;
 use synod_reports::record::RunRecord;
-use synod_reports::tally::check_and_message;
 use synod_scenario::plan::Plan;
 
 /// The keys of the `sometimes` and `always` assertions in this program.
@@ -22,23 +21,30 @@ static COMPILED_IN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
 });
 
 /// Adds a count of 0 for each assertion of `subject` that the run has not reached.
-pub(crate) fn add_unreached_assertions(record: &mut RunRecord, subject: &dyn Subject) {
+pub(crate) fn add_unreached_assertions(
+    record: &mut RunRecord,
+    subject: &dyn Subject,
+    violated: Option<&str>,
+) {
     let is_built_in = catalog::built_in().any(|it| it.name() == subject.name());
     let is_linked = subject.command().is_none() && !is_built_in;
     let linked = is_linked.then(|| &*COMPILED_IN).into_iter().flatten();
     let declared = [(Sometimes, subject.sometimes()), (Always, subject.always())]
         .into_iter()
         .flat_map(|(family, names)| names.iter().map(move |name| family.key(name)));
-    add_unreached(record, linked.cloned().chain(declared));
+    add_unreached(record, linked.cloned().chain(declared), violated);
 }
 
-fn add_unreached(record: &mut RunRecord, keys: impl Iterator<Item = String>) {
+fn add_unreached(
+    record: &mut RunRecord,
+    keys: impl Iterator<Item = String>,
+    violated: Option<&str>,
+) {
     for key in keys {
         record.milestones.entry(key).or_default();
     }
     // An `always` that fails at its first evaluation has been reached, although it never held.
-    let (check, message) = check_and_message(record);
-    if let Some(name) = violated_assertion(check, message) {
+    if let Some(name) = violated {
         let count = record.milestones.entry(Always.key(name));
         count.and_modify(|count| *count = (*count).max(1));
     }
@@ -91,8 +97,8 @@ mod tests {
         failed.check = Some("always".to_owned());
         failed.message = Some("r1 violated \"violated\"".to_owned());
         let mut tally = Tally::new();
-        for mut record in [passed, failed] {
-            add_unreached(&mut record, COMPILED_IN.iter().cloned());
+        for (mut record, violated) in [(passed, None), (failed, Some("violated"))] {
+            add_unreached(&mut record, COMPILED_IN.iter().cloned(), violated);
             tally.add(&ResultLine::new(record));
         }
         let summary = tally.finish(&Default::default(), Default::default(), false);

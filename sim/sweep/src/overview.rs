@@ -14,6 +14,7 @@ use synod_reports::overview::{Availability, FailureFiles, Overview, RunSeries};
 use synod_reports::summary::{Failure, Summary};
 
 use crate::atomic_file::write_atomically;
+use crate::internal::stored_details;
 use crate::result_folder::{
     EVENT_LOG_FILES, HTML_REPORT_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE,
     failure_folder, overview_file,
@@ -84,6 +85,7 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
         exists.then(|| format!("failures/{}/{name}", failure.fingerprint))
     };
     let mut files = FailureFiles::default();
+    files.assertion = stored_details(path, failure).assertion;
     files.shrunk = fs::read_to_string(folder.join(SHRUNK_FILE)).ok();
     let table = files
         .shrunk

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, PoisonError};
 
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
@@ -123,11 +124,12 @@ impl<'a> FailureReruns<'a> {
     ///
     /// # Errors
     /// Fails if the artifacts cannot be written.
-    pub fn save(
+    pub(crate) fn save_run(
         &mut self,
         tally: &Tally,
         folder: &ResultFolder,
         report: &JobReport,
+        trace: &TypedTrace,
     ) -> std::io::Result<()> {
         let number =
             usize::try_from(report.number - FIRST_JOB_NUMBER).expect("a re-run number is an index");
@@ -148,7 +150,7 @@ impl<'a> FailureReruns<'a> {
         if comparable && first.is_some_and(|first| first.record != report.line.record) {
             self.otherwise.push(failure.clone());
         }
-        folder.save_failure(&failure.fingerprint, report)?;
+        folder.save_run(&failure.fingerprint, report, trace)?;
         if report.repro.is_some() {
             let path = repro_path(&failure.fingerprint);
             self.repros.insert(failure.fingerprint.clone(), path);

@@ -13,9 +13,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_check::checkers::suite::Suite;
+use synod_check::internal::details_of;
 use synod_check::trace::event_log::{LogDepth, text_of};
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
+use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::internal::command::{self, replay_beside_report};
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
@@ -29,6 +32,7 @@ use synod_scenario::library::split_cell;
 
 use crate::atomic_file::write_atomically;
 use crate::build;
+use crate::internal::{DETAILS_FILE, report_html};
 use crate::job::JobReport;
 use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::OutputGuard;
@@ -454,16 +458,28 @@ impl ResultFolder {
     ///
     /// # Errors
     /// Fails if a file cannot be written.
-    pub fn save_failure(&self, fingerprint: &str, report: &JobReport) -> io::Result<()> {
+    pub(crate) fn save_run(
+        &self,
+        fingerprint: &str,
+        report: &JobReport,
+        trace: &TypedTrace,
+    ) -> io::Result<()> {
         let place = self.failure_folder(fingerprint);
         fs::create_dir_all(&place)?;
         if let Some(repro) = &report.repro {
             write_atomically(&place.join(REPRO_FILE), repro)?;
         }
+        // The re-run of a nondeterministic engine may have another failure.
+        if let Some(failure) = &trace.failure
+            && fingerprint_of_run(&report.line.record) == fingerprint
+        {
+            let json = serde_json::to_string_pretty(&details_of(failure))?;
+            write_atomically(&place.join(DETAILS_FILE), json + "\n")?;
+        }
         if let Some(history) = &report.history {
             write_atomically(&place.join("history.jsonl"), history)?;
         }
-        if let Some(page) = report.html(&replay_beside_report(REPRO_FILE)) {
+        if let Some(page) = report_html(report, trace, &replay_beside_report(REPRO_FILE)) {
             write_atomically(&place.join(HTML_REPORT_FILE), page)?;
         }
         if !report.tale.is_empty() {

@@ -13,7 +13,7 @@ use synod_reports::summary::Failure;
 use synod_reports::tally::failure_of;
 
 use crate::atomic_file::write_atomically;
-use crate::internal::PARTLY_SHRUNK_FILE;
+use crate::internal::{PARTLY_SHRUNK_FILE, report_html};
 use crate::invocation::Invocation;
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
@@ -140,7 +140,7 @@ pub fn shrink_failures_with_progress(
         let report = done.report;
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");
-        let page = report.html(&replay_beside_report(SHRUNK_FILE));
+        let page = report_html(&report, &done.trace, &replay_beside_report(SHRUNK_FILE));
         let (failure, smaller) = (&failures[number], outcome_of(report));
         let file = smaller.as_ref().ok().map(|it| &it.file);
         for (name, content) in [(SHRUNK_FILE, file), (SHRUNK_REPORT_FILE, page.as_ref())] {

@@ -6,12 +6,13 @@ use std::path::Path;
 
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
-use synod_reports::internal::{FailureDetails, without_values};
+use synod_reports::internal::without_values;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::table::count;
 use synod_scenario::plan::Plan;
 
+use crate::internal::stored_details;
 use crate::rerecord::spec_of_reproducer;
 use crate::result_folder::{SHRUNK_FILE, failure_folder};
 
@@ -78,7 +79,7 @@ enum Cause {
 }
 
 fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
-    let details = FailureDetails::of_message(&failure.check, &failure.message);
+    let details = stored_details(folder, failure);
     if let Some(line) = &details.fatal_line {
         return Some(Cause::FatalLine(without_values(line)));
     }

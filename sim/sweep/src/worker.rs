@@ -9,6 +9,7 @@
 //! | Line | Meaning |
 //! |---|---|
 //! | `start NUMBER SEED SCENARIO` | a job is about to run |
+//! | `trace JSON` | the job's [`TypedTrace`], unless that is empty |
 //! | `done JSON` | the job's [`JobReport`](crate::job::JobReport) |
 //! | `fail JSON` | a string that says why the job cannot be run |
 
@@ -181,7 +182,7 @@ pub fn work_from(
                     report.rss = own_peak_rss();
                 }
                 jobs = jobs.wrapping_add(1);
-                if !trace.events.is_empty() {
+                if trace != TypedTrace::default() {
                     send(TRACE, &json(&trace));
                 }
                 send("done", &json(&report));

@@ -23,7 +23,7 @@ impl Deref for Entry {
 }
 
 /// Returns whether `name` is a replica's name, such as `r2`.
-pub(super) fn is_replica(name: &str) -> bool {
+pub(crate) fn is_replica(name: &str) -> bool {
     let number = name.strip_prefix('r');
     number.is_some_and(|number| number.parse::<u8>().is_ok())
 }

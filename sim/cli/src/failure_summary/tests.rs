@@ -1,5 +1,7 @@
 //! Tests that the failure summaries of real runs contain the events that explain them.
 
+mod rewording;
+
 use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
 use synod_adapter::log_event::LogEvent;
 use synod_adapter::time::Instant;

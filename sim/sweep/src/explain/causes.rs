@@ -83,15 +83,15 @@ pub fn test_entries(
         .iter()
         .filter_map(|one| one.without.clone())
         .collect();
-    let mut records = case.run_all(&plans).into_iter();
+    let mut trials = case.trials(&plans).into_iter();
     for cause in causes.iter_mut().filter(|cause| cause.without.is_some()) {
-        let Some(record) = records.next().flatten() else {
+        let Some(trial) = trials.next().flatten() else {
             continue;
         };
-        let fails = record.verdict.is_failure();
-        let is_other = fails && !case.goal.is_met(&record);
+        let fails = trial.failure.is_some();
+        let is_other = fails && !trial.meets(&case.goal);
         cause.fails_without = Some(fails);
-        cause.fails_instead = record.check.filter(|_| is_other);
+        cause.fails_instead = trial.record.check.filter(|_| is_other);
     }
     find_needed_delays(case, &brief, &mut causes);
     for cause in &mut causes {
@@ -121,8 +121,8 @@ fn find_needed_delays(case: &mut TrialRunner<'_>, brief: &ReproFile, causes: &mu
         (cause.without.as_ref() != Some(&gone)).then_some((cause, gone))
     });
     let (steps, plans): (Vec<&mut EntryEffect>, Vec<Plan>) = steps.unzip();
-    for (step, record) in steps.into_iter().zip(case.run_all(&plans)) {
-        step.needs_its_time = record.is_some_and(|record| !case.goal.is_met(&record));
+    for (step, trial) in steps.into_iter().zip(case.trials(&plans)) {
+        step.needs_its_time = trial.is_some_and(|trial| !trial.meets(&case.goal));
     }
 }
 
@@ -133,8 +133,8 @@ pub fn failure_rate(case: &mut TrialRunner<'_>, plan: &Plan) -> Option<RerunCoun
         .map(|salt| branched(plan, first, salt))
         .collect();
     let mut failed = 0;
-    for record in case.run_all(&plans) {
-        failed += u64::from(record?.verdict.is_failure());
+    for trial in case.trials(&plans) {
+        failed += u64::from(trial?.failure.is_some());
     }
     Some(RerunCounts {
         failed,

@@ -117,7 +117,7 @@ fn rerun_from(
     let plans: Vec<Plan> = (1..=RERUNS)
         .map(|salt| branched(plan, event, salt))
         .collect();
-    let records = case.run_all(&plans);
+    let trials = case.trials(&plans);
     let mut moment = RerunCheckpoint {
         event,
         number,
@@ -125,8 +125,8 @@ fn rerun_from(
         futures: 0,
         passing: None,
     };
-    for (salt, record) in (1..).zip(records) {
-        let record = record?;
+    for (salt, trial) in (1..).zip(trials) {
+        let record = trial?.record;
         moment.futures += 1;
         if record.verdict.is_failure() {
             moment.failed += 1;

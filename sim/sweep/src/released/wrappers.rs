@@ -1,9 +1,15 @@
 //! Released functions that Synod itself does not call. Each keeps its released path.
 
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use synod_check::trace::event_record::TypedTrace;
+use synod_reports::tally::Tally;
+
 use crate::invocation::Invocation;
+use crate::job::JobReport;
+use crate::result_folder::ResultFolder;
 use crate::settings::Settings;
 use crate::worker_process::WorkerProcess;
 
@@ -33,5 +39,39 @@ impl WorkerProcess {
             &Invocation::of_catalog(),
             after_death,
         )
+    }
+}
+
+impl JobReport {
+    /// Renders the HTML report, or returns `None` if the job did not keep its data. `command` is
+    /// the command line that repeats the run.
+    #[must_use]
+    pub fn html(&self, command: &str) -> Option<String> {
+        crate::internal::report_html(self, &TypedTrace::default(), command)
+    }
+}
+
+impl ResultFolder {
+    /// Writes the artifacts of a failing run.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be written.
+    pub fn save_failure(&self, fingerprint: &str, report: &JobReport) -> io::Result<()> {
+        self.save_run(fingerprint, report, &TypedTrace::default())
+    }
+}
+
+impl crate::reruns::FailureReruns<'_> {
+    /// Saves the artifacts of a finished re-run.
+    ///
+    /// # Errors
+    /// Fails if the artifacts cannot be written.
+    pub fn save(
+        &mut self,
+        tally: &Tally,
+        folder: &ResultFolder,
+        report: &JobReport,
+    ) -> io::Result<()> {
+        self.save_run(tally, folder, report, &TypedTrace::default())
     }
 }

@@ -1,0 +1,233 @@
+//! Shrinking, grouping, the pages and `--gdb` work with any wording of the failures and of the event log.
+
+use std::fs;
+use std::sync::atomic::AtomicBool;
+
+use synod_check::checkers::filter::CheckFilter;
+use synod_check::internal::{details_of, involved_in, with_detail};
+use synod_check::reason::FailureReason;
+use synod_check::trace::event_record::EventKind;
+use synod_check::verdict::RunFailure;
+use synod_core::run::{RunDetails, RunOutcome, RunSpec};
+use synod_reports::fingerprint::fingerprint;
+use synod_reports::internal::{FailureDetails, with_fingerprint};
+use synod_reports::junit::ReplayCommand;
+use synod_reports::tally::check_and_message;
+use synod_scenario::plan::Plan;
+use synod_sweep::internal::{duplicates, report_html};
+use synod_sweep::job::{DetailedReport, execute_in_detail};
+use synod_sweep::overview::write_overview;
+use synod_sweep::pool::Executor;
+use synod_sweep::result_folder::ResultFolder;
+use synod_sweep::seeds::Seeds;
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
+use synod_sweep::test_support::{NullListener, execution_options, info};
+use synod_sweep::{coordinator, scenario_source};
+
+use crate::gdb::AttachPoint;
+
+const SHORT: &str = "format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\noperations = 20\n";
+
+/// Runs a scenario, and replaces every sentence of each outcome.
+struct Reworded {
+    inner: Box<dyn PlanSource>,
+    settings: Settings,
+    name: String,
+    /// The failure of each of the first seeds, for kinds that need a real server.
+    failures: Vec<RunFailure>,
+}
+
+impl PlanSource for Reworded {
+    fn scenario(&mut self, target: &Target) -> Result<String, String> {
+        self.inner.scenario(target)
+    }
+
+    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+        self.inner.plan(target)
+    }
+
+    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
+        self.inner.pin(plan, origin)
+    }
+
+    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
+        let mut outcome = self.inner.run_in_detail(spec, details);
+        let record = &mut outcome.record;
+        if let Some(failure) = self.failures.get(usize::try_from(spec.plan.seed).unwrap()) {
+            (record.verdict, record.check) = (failure.class, Some(failure.check.to_owned()));
+            record.message = Some(failure.message());
+            details.trace.failure = Some(involved_in(failure));
+        }
+        if let Some(failure) = &details.trace.failure {
+            let (check, message) = check_and_message(record);
+            // An old result folder must give the same details.
+            assert_eq!(
+                FailureDetails::of_message(check, message),
+                details_of(failure)
+            );
+            record.message = Some(with_fingerprint("reworded", &fingerprint(check, message)));
+        }
+        outcome.tale.iter_mut().for_each(|line| line.text.clear());
+        outcome
+    }
+}
+
+impl Reworded {
+    fn open(scenario: &str, mut settings: Settings) -> Self {
+        settings.scenarios = vec![scenario.to_owned()];
+        Self {
+            name: scenario_source::select(&settings).unwrap().names.remove(0),
+            inner: scenario_source::open(&settings).unwrap(),
+            settings,
+            failures: Vec::new(),
+        }
+    }
+
+    fn with_bug(scenario: &str, bug: &str, checks: &[&str]) -> Self {
+        let (bug, only) = (
+            Some(bug.to_owned()),
+            CheckFilter::only(checks.iter().copied()),
+        );
+        Self::open(
+            scenario,
+            Settings {
+                bug,
+                only,
+                ..Settings::default()
+            },
+        )
+    }
+
+    fn with_broken_fence() -> Self {
+        Self::with_bug(
+            "safety/mixed-faults-3",
+            "accept-below-promise",
+            &["fencing-audit", "ghost"],
+        )
+    }
+
+    fn short(steps: &str) -> (Self, tempfile::TempDir) {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("short.toml");
+        fs::write(&file, [SHORT, steps].concat()).unwrap();
+        (
+            Self::open(file.to_str().unwrap(), Settings::default()),
+            folder,
+        )
+    }
+
+    fn job(&mut self, seed: u64, keep: Artifacts) -> DetailedReport {
+        let (target, settings) = (
+            Target::Scenario(self.name.clone(), seed),
+            self.settings.clone(),
+        );
+        let job = Job {
+            number: 0,
+            target,
+            keep,
+        };
+        execute_in_detail(self, &settings, &job, &mut |_| ()).unwrap()
+    }
+
+    fn first_failure(&mut self, check: &str, keep: Artifacts) -> DetailedReport {
+        let seed = (0..400).find(|seed| {
+            let run = self.job(*seed, Artifacts::Line);
+            run.report.line.record.check.as_deref() == Some(check)
+        });
+        self.job(seed.expect(check), keep)
+    }
+}
+
+#[test]
+fn shrinking_keeps_the_inner_check_the_site_and_the_expectation() {
+    let (script, _folder) =
+        Reworded::short("[[step]]\nexpect = { value = { key = 'k', is = 'a;b' }, within = '1s' }");
+    let panic = Reworded::with_bug(
+        "safety/late-accept-acks",
+        "commit-assert-on-regressed-peer",
+        &["last-quorum-audit"],
+    );
+    let audit = Reworded::with_broken_fence();
+    for (mut source, check) in [
+        (audit, "fencing-audit"),
+        (panic, "panic"),
+        (script, "expectation"),
+    ] {
+        let run = source.first_failure(check, Artifacts::Shrunk(20_000));
+        run.report.shrunk.unwrap().expect(check);
+    }
+}
+
+#[test]
+fn gdb_finds_its_replica_its_boot_and_its_event() {
+    let run = Reworded::with_broken_fence().first_failure("fencing-audit", Artifacts::Story);
+    let (lines, records) = (&run.report.tale, &run.trace.events);
+    let end = AttachPoint::after(lines, records);
+    let culprit = run.trace.failure.as_ref().unwrap().replicas().next();
+    assert_eq!(end.replica, culprit.map(|node| node.to_string()));
+    assert_eq!(end.event, lines.last().unwrap().number);
+    assert!(!end.is_boot && end.fork.is_some(), "{end:?}");
+    for (kind, party, is_boot) in [
+        (EventKind::StatusChange, 0, true),
+        (EventKind::Delivery, 1, false),
+    ] {
+        let first = records.iter().position(|event| event.kind == kind).unwrap();
+        let point = AttachPoint::after(&lines[..=first], records);
+        assert_eq!(point.replica.as_ref(), lines[first].about.nodes.get(party));
+        assert_eq!((point.is_boot, point.fork), (is_boot, None));
+    }
+}
+
+#[test]
+fn the_page_of_a_run_opens_at_the_cited_event() {
+    let (mut source, _folder) = Reworded::short("");
+    let page = source.job(0, Artifacts::Everything).report.page.unwrap();
+    let call = page.operations[3].call;
+    source.failures = vec![RunFailure::safety(
+        "stream",
+        lost(("`put k v`".to_owned(), call.number)),
+    )];
+    let DetailedReport { report, trace, .. } = source.job(0, Artifacts::Everything);
+    assert_eq!(report.page.as_ref().unwrap().violation, Some(call));
+    // Only the typed failure adds the messages of the cited operation to the focus.
+    assert!(report_html(&report, &trace, "") != report.html(""));
+}
+
+#[test]
+fn a_result_folder_groups_and_names_its_failures() {
+    const EXIT: &str = "the server died of SIGABRT";
+    let exit = with_detail(
+        FailureReason::text(EXIT),
+        |details| &mut details.fatal_line,
+        EXIT,
+    );
+    let name = with_detail(
+        FailureReason::text("\"sorted\""),
+        |details| &mut details.assertion,
+        "sorted",
+    );
+    let (mut source, temp) = Reworded::short("");
+    source.failures = vec![
+        RunFailure::safety("unexplained-halt", exit.clone()),
+        RunFailure::safety("progress", forked("r1 is alone".to_owned(), exit)),
+        RunFailure::safety("always", name),
+    ];
+    let info = info(&[&source.name], Seeds { start: 0, end: 3 }, None, None);
+    let (path, interrupted) = (&temp.path().join("out"), AtomicBool::new(false));
+    let options = execution_options(&info, &interrupted, Vec::new());
+    let folder = &mut ResultFolder::create(path, &info).unwrap();
+    let here = &mut Executor::Here(&mut source);
+    let summary = coordinator::sweep(&info, options, here, Some(folder), &mut NullListener).summary;
+    assert_eq!(duplicates(path, summary.failures.iter()).len(), 1);
+    let title = &crate::triage::issues(path).unwrap()[1].title;
+    assert_eq!(*title, format!("progress: {EXIT}"));
+    write_overview(path, &info, &summary, "", &ReplayCommand::default()).unwrap();
+    let page = fs::read_to_string(path.join("index.html")).unwrap();
+    assert!(page.contains("always: sorted"));
+}
+
+synod_check::reasons! {
+    lost(write: Event) = "{write} was lost";
+    forked(fork: Fork, cause: Cause) = "in a fork where {fork}: {cause}";
+}
