@@ -2,6 +2,8 @@
 //!
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
 
+pub(crate) mod wrappers;
+
 use synod_adapter::assumptions::Disks;
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};

@@ -5,12 +5,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use synod_check::trace::event_record::TypedTrace;
+use synod_reports::record::RunRecord;
 use synod_reports::tally::Tally;
+use synod_scenario::plan::Plan;
 
 use crate::invocation::Invocation;
 use crate::job::JobReport;
 use crate::result_folder::ResultFolder;
 use crate::settings::Settings;
+use crate::shrink::trial::{Trial, target_failure};
+use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner};
 use crate::worker_process::WorkerProcess;
 
 /// Returns the CPU time of this process and of the replicas that it has run as children. Call this
@@ -31,7 +35,7 @@ impl WorkerProcess {
         arguments: &[String],
         settings: &Settings,
         after_death: bool,
-    ) -> std::io::Result<Self> {
+    ) -> io::Result<Self> {
         Self::start_for(
             program,
             arguments,
@@ -73,5 +77,47 @@ impl crate::reruns::FailureReruns<'_> {
         report: &JobReport,
     ) -> io::Result<()> {
         self.save_run(tally, folder, report, &TypedTrace::default())
+    }
+}
+
+// These released methods have only a record, so they read the failure from its message.
+impl TargetFailure {
+    /// Returns the failure of a run, or `None` if it did not fail.
+    #[must_use]
+    pub fn of(record: &RunRecord) -> Option<Self> {
+        target_failure(record, &TypedTrace::default())
+    }
+
+    /// Returns whether `record` has this failure.
+    #[must_use]
+    pub fn is_met(&self, record: &RunRecord) -> bool {
+        Self::of(record).as_ref() == Some(self)
+    }
+}
+
+impl TrialRunner<'_> {
+    /// Returns whether a run reproduces the failure, in the same context and for the same reason.
+    #[must_use]
+    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
+        let (record, failure) = (record.clone(), TargetFailure::of(record));
+        self.is_reproduced_by(plan, &Trial { record, failure })
+    }
+
+    /// Runs a plan. A panic that escapes the run counts as a pass.
+    #[must_use]
+    pub fn run(&self, plan: &Plan) -> RunRecord {
+        self.trial(plan).record
+    }
+
+    /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
+    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
+        let trials = self.trials(plans).into_iter();
+        trials.map(|trial| Some(trial?.record)).collect()
+    }
+
+    /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
+    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
+        let (plan, trial) = self.uncached_trial(candidate)?;
+        Some((plan, trial.record))
     }
 }

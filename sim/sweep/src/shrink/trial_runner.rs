@@ -14,7 +14,6 @@ use std::sync::{Mutex, PoisonError};
 use synod_adapter::catalog;
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::RunSpec;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};
@@ -22,7 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search_threads::{self, Extent, STACK};
-use crate::shrink::trial::{Trial, target_failure};
+use crate::shrink::trial::Trial;
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
@@ -350,48 +349,6 @@ impl TrialRunner<'_> {
             Candidate::Plan(plan) => self.scribe.round_trip(plan),
             Candidate::File(brief) => self.scribe.read(&brief.text()),
         }
-    }
-}
-
-// These released methods have only a record, so they read the failure from its message.
-impl TargetFailure {
-    /// Returns the failure of a run, or `None` if it did not fail.
-    #[must_use]
-    pub fn of(record: &RunRecord) -> Option<Self> {
-        target_failure(record, &TypedTrace::default())
-    }
-
-    /// Returns whether `record` has this failure.
-    #[must_use]
-    pub fn is_met(&self, record: &RunRecord) -> bool {
-        Self::of(record).as_ref() == Some(self)
-    }
-}
-
-impl TrialRunner<'_> {
-    /// Returns whether a run reproduces the failure, in the same context and for the same reason.
-    #[must_use]
-    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
-        let (record, failure) = (record.clone(), TargetFailure::of(record));
-        self.is_reproduced_by(plan, &Trial { record, failure })
-    }
-
-    /// Runs a plan. A panic that escapes the run counts as a pass.
-    #[must_use]
-    pub fn run(&self, plan: &Plan) -> RunRecord {
-        self.trial(plan).record
-    }
-
-    /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
-    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
-        let trials = self.trials(plans).into_iter();
-        trials.map(|trial| Some(trial?.record)).collect()
-    }
-
-    /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
-    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
-        let (plan, trial) = self.uncached_trial(candidate)?;
-        Some((plan, trial.record))
     }
 }
 
