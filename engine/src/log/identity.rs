@@ -7,7 +7,7 @@ use crate::io::Halt;
 use crate::log::sector::u64_at;
 
 /// The properties of a node that must stay the same for the lifetime of its files.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Identity {
     pub cluster: ClusterId,
     pub node: NodeId,

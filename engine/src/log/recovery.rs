@@ -107,7 +107,7 @@ impl RecoveredFiles {
 }
 
 /// Lists and reads a node's files.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Recovery {
     identity: Identity,
     /// The length of the first read of a segment: the configured segment length plus one byte, to
@@ -191,31 +191,9 @@ impl Recovery {
             identity,
             segment_bytes: bytes_of(sectors) + 1,
             waiting: VecDeque::from([ReadTarget::List.job()]),
-            running: Vec::new(),
-            failed: Vec::new(),
-            backoff: Backoff::default(),
-            segments: BTreeMap::new(),
-            rings: BTreeMap::new(),
-            snapshots: BTreeMap::new(),
-            scans: BTreeMap::new(),
-            loading: None,
             wants_state: true,
-            corrupt_snapshots: Vec::new(),
-            unread: Vec::new(),
-            disk_test: None,
-            rounds: 0,
-            rereading: None,
-            newest_snapshot: 0,
-            promises: Vec::new(),
-            copies: Vec::new(),
-            intact_promises: Vec::new(),
-            unreadable_promises: Vec::new(),
-            part: None,
-            reserve: None,
-            halted_at: None,
-            refused_by: None,
             number: 1,
-            generation: 0,
+            ..Self::default()
         };
         recovery.submit(disk);
         recovery

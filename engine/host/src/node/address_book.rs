@@ -20,7 +20,7 @@ use crate::net::handshake::Members;
 
 pub(crate) type Addresses = BTreeMap<NodeName, Address>;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct AddressBook {
     /// The founders' addresses, overwritten by those of each membership.
     configured: Addresses,
@@ -36,15 +36,10 @@ pub(crate) struct AddressBook {
 }
 
 impl AddressBook {
-    pub(crate) const fn new(founders: Addresses) -> Self {
+    pub(crate) fn new(founders: Addresses) -> Self {
         Self {
             configured: founders,
-            announced: BTreeMap::new(),
-            connected: Vec::new(),
-            proposed: BTreeMap::new(),
-            replacements: BTreeMap::new(),
-            members: Vec::new(),
-            epoch: 0,
+            ..Self::default()
         }
     }
 
