@@ -121,11 +121,7 @@ impl Admin {
     /// # Errors
     /// If the node cannot be reached.
     pub fn status_of(&self, address: &Address) -> Result<NodeStatus, AdminError> {
-        self.runtime.block_on(status(
-            self.settings.clone(),
-            address.clone(),
-            AdminRequest::Status,
-        ))
+        self.status_after(address, AdminRequest::Status)
     }
 
     /// Returns the status of each seed and of each member that they know.
@@ -234,11 +230,7 @@ impl Admin {
     /// # Errors
     /// If the node cannot be reached.
     pub fn campaign(&self, address: &Address) -> Result<NodeStatus, AdminError> {
-        self.runtime.block_on(status(
-            self.settings.clone(),
-            address.clone(),
-            AdminRequest::Campaign,
-        ))
+        self.status_after(address, AdminRequest::Campaign)
     }
 
     /// Makes the node at `address` take a snapshot, and returns its status once that is durable.
@@ -271,19 +263,12 @@ impl Admin {
     pub fn back_up(&mut self, path: &Path) -> Result<BackupInfo, AdminError> {
         write_new_file(path, |file| {
             let (mut stream, info, address) = self.at_leader(|admin, address, _| {
-                Ok(
-                    match admin.runtime.block_on(request(
-                        &admin.settings,
-                        address,
-                        &AdminRequest::Backup,
-                    )) {
-                        Ok((stream, AdminReply::Backup(info))) => {
-                            Ok((stream, info, address.clone()))
-                        }
-                        Ok((_, reply)) => Err(reason_to_retry(reply)?),
-                        Err(error) => Err(RetryReason::Connect(error)),
-                    },
-                )
+                let exchange = request(&admin.settings, address, &AdminRequest::Backup);
+                Ok(match admin.runtime.block_on(exchange) {
+                    Ok((stream, AdminReply::Backup(info))) => Ok((stream, info, address.clone())),
+                    Ok((_, reply)) => Err(reason_to_retry(reply)?),
+                    Err(error) => Err(RetryReason::Connect(error)),
+                })
             })?;
             let mut writer =
                 BackupWriter::new(file, &info).map_err(HostError::file("write", path))?;
@@ -318,18 +303,14 @@ impl Admin {
         sent: &AdminRequest,
         accept: impl FnOnce(AdminReply) -> Option<T>,
     ) -> Attempt<T> {
-        Ok(
-            match self
-                .runtime
-                .block_on(request(&self.settings, address, sent))
-            {
-                Ok((_, reply @ (AdminReply::Retry(_) | AdminReply::Refused(_)))) => {
-                    Err(reason_to_retry(reply)?)
-                }
-                Ok((_, reply)) => accept(reply).ok_or(RetryReason::Unfinished),
-                Err(error) => Err(RetryReason::Connect(error)),
-            },
-        )
+        let exchange = request(&self.settings, address, sent);
+        Ok(match self.runtime.block_on(exchange) {
+            Ok((_, reply @ (AdminReply::Retry(_) | AdminReply::Refused(_)))) => {
+                Err(reason_to_retry(reply)?)
+            }
+            Ok((_, reply)) => accept(reply).ok_or(RetryReason::Unfinished),
+            Err(error) => Err(RetryReason::Connect(error)),
+        })
     }
 
     fn at_leader<T>(
@@ -407,6 +388,12 @@ impl Admin {
                 }
             }
         })
+    }
+
+    /// Sends a request that the node answers with its status.
+    fn status_after(&self, node: &Address, sent: AdminRequest) -> Result<NodeStatus, AdminError> {
+        let reply = status(self.settings.clone(), node.clone(), sent);
+        self.runtime.block_on(reply)
     }
 }
 

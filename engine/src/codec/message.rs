@@ -46,17 +46,13 @@ pub fn encode(
     incarnation: Incarnation,
     message: &Message,
 ) -> Bytes {
-    frame::seal(
-        buffer,
-        Header {
-            class: Class::Peer,
-            cluster,
-            sender,
-            incarnation,
-        },
-        kind(message),
-        |out| put(out, message),
-    )
+    let header = Header {
+        class: Class::Peer,
+        cluster,
+        sender,
+        incarnation,
+    };
+    frame::seal(buffer, header, kind(message), |out| put(out, message))
 }
 
 /// Decodes a frame that holds a message between replicas.

@@ -15,32 +15,28 @@ pub fn encode_request(buffer: &mut Vec<u8>, cluster: ClusterId, request: &Reques
         Request::Apply { .. } => 2,
         Request::Read { .. } => 3,
     };
-    frame::seal(
-        buffer,
-        Header {
-            class: Class::Request,
-            cluster,
-            sender: NodeId(0),
-            incarnation: Incarnation(0),
-        },
-        kind,
-        |out| match request {
-            Request::Register { nonce } => put_u64(out, *nonce),
-            Request::Apply {
-                session,
-                sequence,
-                answered_below,
-                operation,
-            } => {
-                put_u64s(out, [session.0, sequence.0, answered_below.0]);
-                put_bytes(out, operation);
-            }
-            Request::Read { nonce, operation } => {
-                put_u64(out, *nonce);
-                put_bytes(out, operation);
-            }
-        },
-    )
+    let header = Header {
+        class: Class::Request,
+        cluster,
+        sender: NodeId(0),
+        incarnation: Incarnation(0),
+    };
+    frame::seal(buffer, header, kind, |out| match request {
+        Request::Register { nonce } => put_u64(out, *nonce),
+        Request::Apply {
+            session,
+            sequence,
+            answered_below,
+            operation,
+        } => {
+            put_u64s(out, [session.0, sequence.0, answered_below.0]);
+            put_bytes(out, operation);
+        }
+        Request::Read { nonce, operation } => {
+            put_u64(out, *nonce);
+            put_bytes(out, operation);
+        }
+    })
 }
 
 /// Decodes a frame that holds a request.
@@ -88,41 +84,37 @@ pub fn encode_reply(
         Outcome::TooLarge => 6,
         Outcome::SessionGone => 7,
     };
-    frame::seal(
-        buffer,
-        Header {
-            class: Class::Reply,
-            cluster,
-            sender,
-            incarnation,
-        },
-        kind,
-        |out| {
-            let (kind, numbers) = match reply.to {
-                RequestId::Nonce(nonce) => (1, [nonce, 0]),
-                RequestId::Numbered(session, sequence) => (2, [session.0, sequence.0]),
-            };
-            put_u8(out, kind);
-            put_u64s(out, numbers);
-            match &reply.outcome {
-                Outcome::Registered(session) => put_u64(out, session.0),
-                Outcome::Done { place, result } => {
-                    put_slot(out, place.slot);
-                    out.extend_from_slice(&place.index.to_le_bytes());
-                    put_bytes(out, result);
-                }
-                Outcome::Read { below, result } => {
-                    put_slot(out, *below);
-                    put_bytes(out, result);
-                }
-                Outcome::NotLeader { hint } => {
-                    put_u8(out, u8::from(hint.is_some()));
-                    put_u8(out, hint.unwrap_or_default().0);
-                }
-                Outcome::Busy | Outcome::TooLarge | Outcome::SessionGone => (),
+    let header = Header {
+        class: Class::Reply,
+        cluster,
+        sender,
+        incarnation,
+    };
+    frame::seal(buffer, header, kind, |out| {
+        let (kind, numbers) = match reply.to {
+            RequestId::Nonce(nonce) => (1, [nonce, 0]),
+            RequestId::Numbered(session, sequence) => (2, [session.0, sequence.0]),
+        };
+        put_u8(out, kind);
+        put_u64s(out, numbers);
+        match &reply.outcome {
+            Outcome::Registered(session) => put_u64(out, session.0),
+            Outcome::Done { place, result } => {
+                put_slot(out, place.slot);
+                out.extend_from_slice(&place.index.to_le_bytes());
+                put_bytes(out, result);
             }
-        },
-    )
+            Outcome::Read { below, result } => {
+                put_slot(out, *below);
+                put_bytes(out, result);
+            }
+            Outcome::NotLeader { hint } => {
+                put_u8(out, u8::from(hint.is_some()));
+                put_u8(out, hint.unwrap_or_default().0);
+            }
+            Outcome::Busy | Outcome::TooLarge | Outcome::SessionGone => (),
+        }
+    })
 }
 
 /// Decodes a frame that holds a reply.
