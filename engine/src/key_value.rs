@@ -437,12 +437,13 @@ impl StateMachine for KeyValue {
 
 #[cfg(test)]
 mod tests {
+    use super::OperationResult::{Done, Malformed, Mismatch, Value};
     use super::*;
+    use crate::tests::encoded;
     use proptest::prelude::*;
 
     fn apply(store: &mut KeyValue, operation: Operation<'_>) -> Vec<u8> {
-        let (mut bytes, mut result) = (Vec::new(), Vec::new());
-        operation.encode(&mut bytes);
+        let (bytes, mut result) = (encoded(operation), Vec::new());
         assert_eq!(Operation::decode(&bytes), Some(operation));
         store.apply(CommandPosition::default(), &bytes, &mut result);
         result
@@ -452,6 +453,7 @@ mod tests {
     fn operations_return_the_documented_results() {
         let mut store = KeyValue::new();
         let key = b"x".as_slice();
+        let compare_and_set = |expected, new| Operation::CompareAndSet { key, expected, new };
         let mut check = |operation, returned| {
             let result = apply(&mut store, operation);
             assert_eq!(
@@ -460,52 +462,18 @@ mod tests {
                 "{operation:?}"
             );
         };
-        check(Operation::Get { key }, OperationResult::Value(None));
-        check(
-            Operation::Append { key, suffix: b"1" },
-            OperationResult::Done,
-        );
-        check(
-            Operation::Append { key, suffix: b"2" },
-            OperationResult::Done,
-        );
-        check(Operation::Get { key }, OperationResult::Value(Some(b"12")));
-        check(
-            Operation::CompareAndSet {
-                key,
-                expected: None,
-                new: b"3",
-            },
-            OperationResult::Mismatch(Some(b"12")),
-        );
-        check(
-            Operation::CompareAndSet {
-                key,
-                expected: Some(b"12"),
-                new: b"",
-            },
-            OperationResult::Done,
-        );
-        check(Operation::Get { key }, OperationResult::Value(Some(b"")));
-        check(Operation::Delete { key }, OperationResult::Done);
-        check(
-            Operation::CompareAndSet {
-                key,
-                expected: Some(b""),
-                new: b"3",
-            },
-            OperationResult::Mismatch(None),
-        );
-        check(
-            Operation::CompareAndSet {
-                key,
-                expected: None,
-                new: b"3",
-            },
-            OperationResult::Done,
-        );
-        check(Operation::Put { key, value: b"4" }, OperationResult::Done);
-        check(Operation::Get { key }, OperationResult::Value(Some(b"4")));
+        check(Operation::Get { key }, Value(None));
+        check(Operation::Append { key, suffix: b"1" }, Done);
+        check(Operation::Append { key, suffix: b"2" }, Done);
+        check(Operation::Get { key }, Value(Some(b"12")));
+        check(compare_and_set(None, b"3"), Mismatch(Some(b"12")));
+        check(compare_and_set(Some(b"12"), b""), Done);
+        check(Operation::Get { key }, Value(Some(b"")));
+        check(Operation::Delete { key }, Done);
+        check(compare_and_set(Some(b""), b"3"), Mismatch(None));
+        check(compare_and_set(None, b"3"), Done);
+        check(Operation::Put { key, value: b"4" }, Done);
+        check(Operation::Get { key }, Value(Some(b"4")));
     }
 
     #[test]
@@ -513,10 +481,7 @@ mod tests {
         let mut store = KeyValue::new();
         let mut result = Vec::new();
         store.apply(CommandPosition::default(), &[PUT, 9, 0, b'x'], &mut result);
-        assert_eq!(
-            OperationResult::decode(&result),
-            Some(OperationResult::Malformed)
-        );
+        assert_eq!(OperationResult::decode(&result), Some(Malformed));
         assert_eq!(store, KeyValue::new());
     }
 
@@ -533,22 +498,10 @@ mod tests {
 
     #[test]
     fn clones_are_independent() {
-        let mut store = KeyValue::new();
-        apply(
-            &mut store,
-            Operation::Put {
-                key: b"x",
-                value: b"1",
-            },
-        );
+        let (mut store, key) = (KeyValue::new(), b"x");
+        apply(&mut store, Operation::Put { key, value: b"1" });
         let mut copy = store.clone();
-        apply(
-            &mut copy,
-            Operation::Append {
-                key: b"x",
-                suffix: b"2",
-            },
-        );
+        apply(&mut copy, Operation::Append { key, suffix: b"2" });
         assert_eq!(
             (store.get(b"x"), copy.get(b"x")),
             (Some(b"1".as_slice()), Some(b"12".as_slice()))
@@ -577,26 +530,16 @@ mod tests {
     #[test]
     fn append_beyond_the_size_limit_is_rejected() {
         let (mut store, mut result) = (KeyValue::new(), Vec::new());
-        let append = |suffix: &[u8]| {
-            let mut bytes = Vec::new();
-            Operation::Append { key: b"x", suffix }.encode(&mut bytes);
-            bytes
-        };
+        let append = |suffix: &[u8]| encoded(Operation::Append { key: b"x", suffix });
         store.apply(
             CommandPosition::default(),
             &append(&vec![0; VALUE_MAX]),
             &mut result,
         );
-        assert_eq!(
-            OperationResult::decode(&result),
-            Some(OperationResult::Done)
-        );
+        assert_eq!(OperationResult::decode(&result), Some(Done));
         result.clear();
         store.apply(CommandPosition::default(), &append(&[0]), &mut result);
-        assert_eq!(
-            OperationResult::decode(&result),
-            Some(OperationResult::Malformed)
-        );
+        assert_eq!(OperationResult::decode(&result), Some(Malformed));
         assert_eq!(store.get(b"x").map(<[u8]>::len), Some(VALUE_MAX));
     }
 

@@ -169,3 +169,5 @@ pub use crate::released::in_root::*;
 #[cfg(test)]
 #[path = "../../sim/unit-tests/sampling.rs"]
 mod sampling;
+#[cfg(test)]
+mod tests;

@@ -300,15 +300,10 @@ impl Outbox {
 mod tests {
     use super::*;
     use crate::probe::FullProbe;
+    use crate::tests::ballot;
 
-    const LOW: Ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
-    const HIGH: Ballot = Ballot {
-        round: 2,
-        node: NodeId(0),
-    };
+    const LOW: Ballot = ballot(1, 0);
+    const HIGH: Ballot = ballot(2, 0);
     const ACK: Ack = Ack {
         to: NodeId(1),
         ballot: LOW,

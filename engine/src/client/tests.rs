@@ -5,6 +5,7 @@ mod merging;
 use super::*;
 use crate::ids::{CommandPosition, Slot};
 use crate::read::Freshness;
+use crate::tests::first_in;
 
 const R1: NodeId = NodeId(0);
 const R2: NodeId = NodeId(1);
@@ -93,10 +94,7 @@ impl Driver {
 }
 
 fn done() -> Outcome {
-    let place = CommandPosition {
-        slot: Slot(4),
-        index: 0,
-    };
+    let place = first_in(Slot(4));
     Outcome::Done {
         place,
         result: [7].into(),

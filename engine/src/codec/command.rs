@@ -155,6 +155,11 @@ mod tests {
         client: ClientAddr(3),
     };
 
+    const REGISTRATION: Command<'_> = Command::Register {
+        nonce: 5,
+        origin: ORIGIN,
+    };
+
     #[test]
     fn batch_round_trips() {
         let mut batch = BatchBuilder::new();
@@ -173,16 +178,7 @@ mod tests {
             answered_below: Sequence(1),
             operation: b"op",
         };
-        assert_eq!(
-            found,
-            [
-                Command::Register {
-                    nonce: 5,
-                    origin: ORIGIN
-                },
-                apply
-            ]
-        );
+        assert_eq!(found, [REGISTRATION, apply]);
     }
 
     #[test]
@@ -198,12 +194,6 @@ mod tests {
         batch.push_register(6, ORIGIN);
         let bytes = batch.finish().0;
         let cut = Value(Arc::from(&bytes[..bytes.len() - 1]));
-        assert_eq!(
-            commands(&cut).collect::<Vec<_>>(),
-            [Command::Register {
-                nonce: 5,
-                origin: ORIGIN
-            }]
-        );
+        assert_eq!(commands(&cut).collect::<Vec<_>>(), [REGISTRATION]);
     }
 }

@@ -95,6 +95,12 @@ impl FakeDisk {
             .collect()
     }
 
+    /// Returns the file names that start with `prefix`, in ascending order.
+    pub(crate) fn names(&self, prefix: &str) -> Vec<FileName> {
+        let has_prefix = |name: &FileName| name.as_str().starts_with(prefix);
+        self.names.keys().copied().filter(has_prefix).collect()
+    }
+
     /// Performs an operation.
     pub(crate) fn run(&mut self, op: &DiskOp) -> Result<DiskOk, DiskError> {
         match op {

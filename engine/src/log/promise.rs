@@ -539,7 +539,8 @@ mod tests {
     use crate::io::Output;
     use crate::log::disk::DiskState;
     use crate::probe::FullProbe;
-    use crate::time::Wall;
+    use crate::tests::ballot;
+
     use synod_port::files::DiskOk;
 
     const COPY: PromiseCopy = PromiseCopy {
@@ -549,10 +550,7 @@ mod tests {
         identity: Identity::EXAMPLE,
         generation: 3,
         incarnation: Incarnation(4),
-        promised: Ballot {
-            round: 5,
-            node: NodeId(1),
-        },
+        promised: ballot(5, 1),
         writes: 6,
         synced: SyncedEnd {
             group: 7,
@@ -594,10 +592,7 @@ mod tests {
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut keeper = PromiseWriter::open(COPY, Vec::new(), &mut disk, &mut probe);
-        let now = Now {
-            mono: Mono(0),
-            wall: Wall(0),
-        };
+        let now = Now::default();
         let mut kept = Vec::new();
         while !out.is_empty() {
             let Output::Disk { op, .. } = out.remove(0) else {
@@ -609,10 +604,7 @@ mod tests {
             kept.extend(event.map(|DurablePromise(ballot)| ballot.round));
             if event == Some(DurablePromise(COPY.promised)) {
                 for round in [6, 7] {
-                    let ballot = Ballot {
-                        round,
-                        node: NodeId(1),
-                    };
+                    let ballot = ballot(round, 1);
                     keeper.promise(ballot, COPY.synced, &mut disk, &mut probe);
                 }
             }
@@ -672,10 +664,7 @@ mod tests {
     #[should_panic(expected = "contract DurablePromiseMonotonic")]
     fn decreasing_durable_promise_fails_an_assertion() {
         keeper(|keeper, disk, probe| {
-            keeper.durable = Ballot {
-                round: 6,
-                node: NodeId(0),
-            };
+            keeper.durable = ballot(6, 0);
             keeper.on_durable(disk, probe);
         });
     }

@@ -761,7 +761,6 @@ mod tests {
     use crate::log::snapshot_files::LogPosition;
     use crate::probe::FullProbe;
     use crate::snapshot::Snapshot;
-    use crate::time::Wall;
 
     /// Checks the invariants of a recovered store before and after `act` modifies it.
     fn check_after(act: impl FnOnce(&mut OpenStore)) {
@@ -769,10 +768,7 @@ mod tests {
             scrub_interval: Span(1),
             ..Config::new(ClusterId(1), NodeId(0), 3)
         };
-        let now = Now {
-            mono: Mono(0),
-            wall: Wall(0),
-        };
+        let now = Now::default();
         let mut files = FakeDisk::with(format(&config));
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Outputs::new(), FullProbe::default());

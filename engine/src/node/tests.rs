@@ -10,14 +10,15 @@ use crate::command::Value;
 use crate::config::{Config, SECTOR};
 use crate::effects::Effects;
 use crate::fact::Fact;
-use crate::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId, Slot};
+use crate::ids::{ClientAddr, ClusterId, Incarnation, NodeId, SessionId, Slot};
 use crate::io::{Input, Output, Outputs};
 use crate::key_value::{KeyValue, Operation, OperationResult};
 use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::message::{Message, Outcome, Reply, Request, RequestId, Vote};
 use crate::node::{DropCounts, Node};
 use crate::probe::{BugInjector, FullProbe, Probe};
-use crate::time::{Mono, Now, Wall};
+use crate::tests::{accept, ballot, catch_up_reply, encoded, heartbeat, write_request};
+use crate::time::Now;
 
 mod compaction;
 mod halting;
@@ -33,6 +34,14 @@ fn config(node: u8, nodes: u8) -> Config {
         batch_bytes: 4 * SECTOR as u32,
         ..Config::new(CLUSTER, NodeId(node), nodes)
     }
+}
+
+const fn put_x(value: &[u8]) -> Operation<'_> {
+    Operation::Put { key: b"x", value }
+}
+
+const fn append_to_x(suffix: &[u8]) -> Operation<'_> {
+    Operation::Append { key: b"x", suffix }
 }
 
 /// A node, its disk and its clock.
@@ -57,10 +66,7 @@ impl<P: Probe + Clone> Host<P> {
             config,
             disk,
             dice: TestRng(1),
-            now: Now {
-                mono: Mono(0),
-                wall: Wall(0),
-            },
+            now: Now::default(),
             running: VecDeque::new(),
             replies: Vec::new(),
             sent: Vec::new(),
@@ -68,6 +74,24 @@ impl<P: Probe + Clone> Host<P> {
         };
         host.step(Input::Boot { entropy: [3; 32] });
         host
+    }
+
+    fn booted(config: Config, probe: P) -> Self {
+        let mut host = Self::new(config, probe);
+        host.boot();
+        host
+    }
+
+    /// Passes a peer's frame to the node.
+    fn receive(&mut self, from: u8, bytes: &[u8]) {
+        let from = NodeId(from);
+        self.step(Input::Message { from, bytes });
+    }
+
+    /// Passes a client's frame to the node.
+    fn submit(&mut self, bytes: &[u8]) {
+        let from = ClientAddr(1);
+        self.step(Input::Request { from, bytes });
     }
 
     fn step(&mut self, input: Input<'_>) {
@@ -99,6 +123,10 @@ impl<P: Probe + Clone> Host<P> {
         }
     }
 
+    fn advance_times(&mut self, times: u32) {
+        (0..times).for_each(|_| self.advance());
+    }
+
     fn boot(&mut self) {
         for _ in 0..1000 {
             if self.ready {
@@ -113,10 +141,7 @@ impl<P: Probe + Clone> Host<P> {
     fn request(&mut self, request: &Request) -> Outcome {
         for _ in 0..100 {
             let bytes = request::encode_request(&mut Vec::new(), CLUSTER, request);
-            self.step(Input::Request {
-                from: ClientAddr(1),
-                bytes: &bytes,
-            });
+            self.submit(&bytes);
             for _ in 0..100 {
                 match self.replies.pop() {
                     None
@@ -139,18 +164,18 @@ impl<P: Probe + Clone> Host<P> {
     }
 
     fn apply(&mut self, session: SessionId, sequence: u64, operation: Operation<'_>) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        operation.encode(&mut bytes);
-        let (sequence, answered_below) = (Sequence(sequence), Sequence(sequence));
-        match self.request(&Request::Apply {
-            session,
-            sequence,
-            answered_below,
-            operation: bytes.into(),
-        }) {
+        match self.request(&write_request(session, sequence, &encoded(operation))) {
             Outcome::Done { result, .. } => result.to_vec(),
             other => panic!("{other:?}"),
         }
+    }
+
+    /// Asserts the value of the key `x`, with a request that goes through the log.
+    #[track_caller]
+    fn assert_x(&mut self, session: SessionId, sequence: u64, value: &[u8]) {
+        let found = self.apply(session, sequence, Operation::Get { key: b"x" });
+        let expected = OperationResult::Value(Some(value));
+        assert_eq!(OperationResult::decode(&found), Some(expected));
     }
 
     fn cut_power(&mut self, probe: P) {
@@ -183,10 +208,7 @@ impl<P: Probe + Clone> Host<P> {
             Incarnation(incarnation),
             &message,
         );
-        self.step(Input::Message {
-            from: NodeId(from),
-            bytes: &bytes,
-        });
+        self.receive(from, &bytes);
         self.node.drops()
     }
 }
@@ -200,24 +222,13 @@ fn acknowledged_writes_survive_power_loss() {
         for at in 0..20 {
             let suffix = [round * 20 + at as u8];
             expected.extend(suffix);
-            let result = host.apply(
-                session,
-                at,
-                Operation::Append {
-                    key: b"x",
-                    suffix: &suffix,
-                },
-            );
+            let result = host.apply(session, at, append_to_x(&suffix));
             assert_eq!(
                 OperationResult::decode(&result),
                 Some(OperationResult::Done)
             );
         }
-        let result = host.apply(session, 20, Operation::Get { key: b"x" });
-        assert_eq!(
-            OperationResult::decode(&result),
-            Some(OperationResult::Value(Some(&expected)))
-        );
+        host.assert_x(session, 20, &expected);
         host.cut_power(FullProbe::new(None));
     }
 }
@@ -226,49 +237,21 @@ fn acknowledged_writes_survive_power_loss() {
 fn cloned_node_behaves_identically() {
     let mut host = Host::new(config(0, 1), BugInjector::new(None));
     let session = host.register();
-    host.apply(
-        session,
-        0,
-        Operation::Append {
-            key: b"x",
-            suffix: b"1",
-        },
-    );
+    host.apply(session, 0, append_to_x(b"1"));
     let mut fork = host.clone();
     for at in 1..30 {
         let (one, other) = (host.clone(), fork.clone());
         assert_eq!(one.running, other.running);
-        let one = host.apply(
-            session,
-            at,
-            Operation::Append {
-                key: b"x",
-                suffix: b"2",
-            },
-        );
-        assert_eq!(
-            one,
-            fork.apply(
-                session,
-                at,
-                Operation::Append {
-                    key: b"x",
-                    suffix: b"2"
-                }
-            )
-        );
+        let one = host.apply(session, at, append_to_x(b"2"));
+        assert_eq!(one, fork.apply(session, at, append_to_x(b"2")));
     }
     assert_eq!(host.disk.image(), fork.disk.image());
 }
 
 #[test]
 fn promise_is_sent_only_once_durable() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
-    let ballot = Ballot {
-        round: 7,
-        node: NodeId(0),
-    };
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
+    let ballot = ballot(7, 0);
     let prepare = Message::Prepare {
         ballot,
         from: Slot(0),
@@ -280,9 +263,7 @@ fn promise_is_sent_only_once_durable() {
             .iter()
             .any(|sent| matches!(sent, Message::Promise { .. }))
     );
-    for _ in 0..10 {
-        host.advance();
-    }
+    host.advance_times(10);
     assert!(host.sent.iter().any(
         |sent| matches!(sent, Message::Promise { ballot: promised, .. } if *promised == ballot)
     ));
@@ -291,16 +272,12 @@ fn promise_is_sent_only_once_durable() {
 #[test]
 #[should_panic(expected = "contract WaitingReplyHasPendingWrite")]
 fn promise_that_never_reaches_the_store_fails_an_assertion() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
     while !host.running.is_empty() {
         host.advance();
     }
     let prepare = Message::Prepare {
-        ballot: Ballot {
-            round: 7,
-            node: NodeId(0),
-        },
+        ballot: ballot(7, 0),
         from: Slot(0),
     };
     let replica = host.node.replica.as_mut().expect("the node has booted");
@@ -334,34 +311,18 @@ fn invalid_frames_are_dropped_and_counted() {
     }
     let request =
         request::encode_request(&mut Vec::new(), CLUSTER, &Request::Register { nonce: 1 });
-    host.step(Input::Message {
-        from: NodeId(0),
-        bytes: &request,
-    });
+    host.receive(0, &request);
     assert_eq!(host.node.drops().misdirected, 5, "another class");
-    host.step(Input::Request {
-        from: ClientAddr(1),
-        bytes: &request[1..],
-    });
+    host.submit(&request[1..]);
     assert_eq!(host.node.drops().malformed, 1);
 }
 
 /// Delivers an accept whose value is too large for the log, and returns the number of malformed
 /// frames.
 fn deliver_oversized_value(probe: FullProbe) -> u64 {
-    let mut host = Host::new(config(1, 3), probe);
-    host.boot();
+    let mut host = Host::booted(config(1, 3), probe);
     let value = Value(vec![1; 32 << 20].into());
-    let accept = Message::Accept {
-        ballot: Ballot {
-            round: 1,
-            node: NodeId(0),
-        },
-        slot: Slot(0),
-        value,
-        chosen_below: Slot(0),
-    };
-    deliver(&mut host, 0, &accept);
+    deliver(&mut host, 0, &accept(ballot(1, 0), Slot(0), value, Slot(0)));
     host.node.drops().malformed
 }
 
@@ -381,23 +342,15 @@ fn oversized_value_fails_an_assertion() {
 
 #[test]
 fn corrupt_catch_up_reply_is_dropped_unless_the_bug_is_injected() {
-    let reply = Message::CatchUpReply {
-        from: Slot(0),
-        values: vec![Value::with_operation(&[1; 40])],
-        chosen_below: Slot(1),
-    };
+    let reply = catch_up_reply(Slot(0), Value::with_operation(&[1; 40]), Slot(1));
     let cluster = config(1, 3).peer_cluster();
     let mut bytes =
         message::encode(&mut Vec::new(), cluster, NodeId(0), Incarnation(1), &reply).to_vec();
     let last = bytes.len() - 1;
     bytes[last] ^= 1;
     let malformed = |bug| {
-        let mut host = Host::new(config(1, 3), BugInjector::new(bug));
-        host.boot();
-        host.step(Input::Message {
-            from: NodeId(0),
-            bytes: &bytes,
-        });
+        let mut host = Host::booted(config(1, 3), BugInjector::new(bug));
+        host.receive(0, &bytes);
         (
             host.node.drops().malformed,
             host.node.probe().count().triggered,
@@ -409,17 +362,11 @@ fn corrupt_catch_up_reply_is_dropped_unless_the_bug_is_injected() {
 
 #[test]
 fn reply_identifies_its_request() {
-    let mut host = Host::new(config(0, 1), ());
-    host.boot();
+    let mut host = Host::booted(config(0, 1), ());
     let session = host.register();
     let bytes = request::encode_request(&mut Vec::new(), CLUSTER, &Request::Register { nonce: 77 });
-    host.step(Input::Request {
-        from: ClientAddr(1),
-        bytes: &bytes,
-    });
-    for _ in 0..20 {
-        host.advance();
-    }
+    host.submit(&bytes);
+    host.advance_times(20);
     let reply = host
         .replies
         .iter()
@@ -431,85 +378,53 @@ fn reply_identifies_its_request() {
 /// Delivers a message in an intact frame, and returns the total number of impossible messages
 /// dropped.
 fn deliver<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u64 {
-    let from = NodeId(from);
-    let cluster = host.config.peer_cluster();
-    let bytes = message::encode(&mut Vec::new(), cluster, from, Incarnation(1), message);
-    host.step(Input::Message {
-        from,
-        bytes: &bytes,
-    });
+    let (cluster, sender) = (host.config.peer_cluster(), NodeId(from));
+    let bytes = message::encode(&mut Vec::new(), cluster, sender, Incarnation(1), message);
+    host.receive(from, &bytes);
     host.node.drops().incredible
 }
 
 #[test]
 fn accepted_with_unsorted_slots_is_dropped() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
-    let ballot = Ballot {
-        round: 7,
-        node: NodeId(1),
-    };
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
+    let ballot = ballot(7, 1);
     let accepted = |slots: [u64; 2]| Message::Accepted {
         ballot,
         slots: slots.map(Slot).to_vec(),
     };
-    assert_eq!(
-        deliver_without_assertions(&mut host, 0, &accepted([3, 5])),
-        0
-    );
-    assert_eq!(
-        deliver_without_assertions(&mut host, 0, &accepted([5, 3])),
-        1
-    );
+    assert_impossible_count(&mut host, &accepted([3, 5]), 0);
+    assert_impossible_count(&mut host, &accepted([5, 3]), 1);
 }
 
 /// Like [`deliver`], with assertions disabled during the delivery, since an impossible message would
-/// fail one.
-fn deliver_without_assertions(host: &mut Host<FullProbe>, from: u8, message: &Message) -> u64 {
+/// fail one. Node 0 sends the message, and the total must then be `expected`.
+#[track_caller]
+fn assert_impossible_count(host: &mut Host<FullProbe>, message: &Message, expected: u64) {
     let strict = std::mem::replace(host.node.probe_mut(), FullProbe::without_assertions(None));
-    let dropped = deliver(host, from, message);
+    assert_eq!(deliver(host, 0, message), expected, "{message:?}");
     *host.node.probe_mut() = strict;
-    dropped
 }
 
 #[test]
 fn message_with_another_nodes_ballot_is_dropped() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
-    let ballot = |node| Ballot {
-        round: 7,
-        node: NodeId(node),
-    };
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
+
     let (slot, value) = (Slot(0), Value(b"x"[..].into()));
     let requests_at = |ballot| {
         [
             Message::Canvass { ballot },
             Message::Prepare { ballot, from: slot },
-            Message::Accept {
-                ballot,
-                slot,
-                value: value.clone(),
-                chosen_below: slot,
-            },
-            Message::Heartbeat {
-                ballot,
-                round: 1,
-                chosen_below: slot,
-                reported_below: Slot(0),
-            },
+            accept(ballot, slot, value.clone(), slot),
+            heartbeat(ballot, slot),
             Message::Resign { ballot },
         ]
     };
-    for (nth, message) in (1..).zip(requests_at(ballot(2))) {
-        assert_eq!(
-            deliver_without_assertions(&mut host, 0, &message),
-            nth,
-            "{message:?}"
-        );
+    for (nth, message) in (1..).zip(requests_at(ballot(7, 2))) {
+        assert_impossible_count(&mut host, &message, nth);
     }
     assert!(host.node.deadline() > Some(host.now.mono));
     assert!(host.running.is_empty() && host.sent.is_empty());
-    for message in requests_at(ballot(0)) {
+    for message in requests_at(ballot(7, 0)) {
         assert_eq!(deliver(&mut host, 0, &message), 5, "{message:?}");
     }
     let answers = |ballot| {
@@ -524,39 +439,20 @@ fn message_with_another_nodes_ballot_is_dropped() {
             },
         ]
     };
-    for (nth, message) in (6..).zip(answers(ballot(2))) {
-        assert_eq!(
-            deliver_without_assertions(&mut host, 0, &message),
-            nth,
-            "{message:?}"
-        );
+    for (nth, message) in (6..).zip(answers(ballot(7, 2))) {
+        assert_impossible_count(&mut host, &message, nth);
     }
-    for message in answers(ballot(1)) {
+    for message in answers(ballot(7, 1)) {
         assert_eq!(deliver(&mut host, 0, &message), 7, "{message:?}");
     }
 }
 
 #[test]
 fn huge_round_is_dropped_so_that_later_ballots_still_decode() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
-    let ballot = Ballot {
-        round: (1 << 62) - 1,
-        node: NodeId(0),
-    };
-    assert_eq!(
-        deliver_without_assertions(&mut host, 0, &Message::Canvass { ballot }),
-        1
-    );
-    let promised = ballot;
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(1),
-    };
-    assert_eq!(
-        deliver_without_assertions(&mut host, 0, &Message::Reject { ballot, promised }),
-        2
-    );
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
+    let (promised, ballot) = (ballot((1 << 62) - 1, 0), ballot(1, 1));
+    assert_impossible_count(&mut host, &Message::Canvass { ballot: promised }, 1);
+    assert_impossible_count(&mut host, &Message::Reject { ballot, promised }, 2);
     // The node starts a pre-vote. `Host::step` decodes the message, which checks the round's bound.
     while host.sent.is_empty() {
         host.advance();
@@ -566,60 +462,38 @@ fn huge_round_is_dropped_so_that_later_ballots_still_decode() {
 #[test]
 #[should_panic(expected = "contract PeerMessageIsValid")]
 fn message_with_another_nodes_ballot_fails_an_assertion() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(2),
-    };
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
+    let ballot = ballot(1, 2);
     deliver(&mut host, 0, &Message::Canvass { ballot });
 }
 
 #[test]
 fn distant_slot_is_neither_accepted_nor_learned() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
     let (slot, value) = (Slot(1 << 40), Value(b"x"[..].into()));
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
-    let accept = Message::Accept {
-        ballot,
-        slot,
-        value: value.clone(),
-        chosen_below: Slot(3),
-    };
-    assert_eq!(deliver_without_assertions(&mut host, 0, &accept), 1);
-    let reply = Message::CatchUpReply {
-        from: slot,
-        values: vec![value.clone()],
-        chosen_below: Slot(3),
-    };
-    assert_eq!(deliver_without_assertions(&mut host, 0, &reply), 2);
+    let accept = accept(ballot(1, 0), slot, value.clone(), Slot(3));
+    assert_impossible_count(&mut host, &accept, 1);
+    let reply = catch_up_reply(slot, value.clone(), Slot(3));
+    assert_impossible_count(&mut host, &reply, 2);
     let promise = Message::Promise {
-        ballot: Ballot {
-            round: 1,
-            node: NodeId(1),
-        },
+        ballot: ballot(1, 1),
         from: Slot(0),
         votes: vec![Vote {
             slot,
-            ballot,
+            ballot: ballot(1, 0),
             value,
             chosen: false,
         }],
         next: None,
         chosen_below: Slot(3),
     };
-    assert_eq!(deliver_without_assertions(&mut host, 0, &promise), 3);
+    assert_impossible_count(&mut host, &promise, 3);
     assert!(host.running.is_empty());
 }
 
 /// Boots a node, applies `change` to its configuration, and boots it again on the same files.
 fn reboot_with(change: impl FnOnce(&mut Config)) {
-    let mut host = Host::new(config(0, 3), BugInjector::new(None));
-    host.boot();
+    let mut host = Host::booted(config(0, 3), BugInjector::new(None));
     change(&mut host.config);
     host.cut_power(BugInjector::new(None));
     host.boot();
@@ -644,8 +518,7 @@ fn changing_the_session_limit_halts_the_node() {
 
 #[test]
 fn frames_from_a_peer_with_another_session_limit_are_dropped() {
-    let mut host = Host::new(config(1, 3), BugInjector::new(None));
-    host.boot();
+    let mut host = Host::booted(config(1, 3), BugInjector::new(None));
     let message = Message::CatchUp { from: Slot(0) };
     deliver(&mut host, 0, &message);
     assert_eq!(host.node.drops(), DropCounts::default());
@@ -656,19 +529,9 @@ fn frames_from_a_peer_with_another_session_limit_are_dropped() {
 
 #[test]
 fn backlog_stays_bounded_on_a_hung_disk() {
-    let mut host = Host::new(config(1, 3), BugInjector::new(None));
-    host.boot();
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
+    let mut host = Host::booted(config(1, 3), BugInjector::new(None));
     let mut accept = |slot| {
-        let message = Message::Accept {
-            ballot,
-            slot: Slot(slot),
-            value: Value([1; 64].into()),
-            chosen_below: Slot(0),
-        };
+        let message = accept(ballot(1, 0), Slot(slot), Value([1; 64].into()), Slot(0));
         deliver(&mut host, 0, &message);
         host.node.replica().unwrap().core.outbox.len()
     };
@@ -704,8 +567,7 @@ fn probe_stays_reachable_after_a_panic_during_replay() {
 
 #[test]
 fn the_incarnation_of_a_released_host_counts_its_boots() {
-    let mut host = Host::new(config(0, 1), ());
-    host.boot();
+    let mut host = Host::booted(config(0, 1), ());
     assert_eq!(host.node.incarnation, Incarnation(1));
     host.cut_power(());
     host.boot();

@@ -11,6 +11,9 @@ use crate::probe::FullProbe;
 use crate::roles::acceptor::Acceptor;
 use crate::roles::executor::CommandOutcome;
 use crate::snapshot::Snapshot;
+use crate::tests::{
+    ballot, catch_up_reply, encoded, first_in, heartbeat, vote_record, write_request,
+};
 use crate::time::Wall;
 
 mod bugs;
@@ -22,10 +25,7 @@ mod snapshots;
 
 type TestReplica = Replica<KeyValue, FullProbe>;
 
-const BALLOT: Ballot = Ballot {
-    round: 1,
-    node: NodeId(0),
-};
+const BALLOT: Ballot = ballot(1, 0);
 const NOW: Mono = Mono(0);
 const CLOCKS: Now = Now {
     mono: NOW,
@@ -41,6 +41,15 @@ fn booted(bug: Option<Bug>, recovered: Recovered) -> (TestReplica, Effects) {
     let (machine, probe) = (KeyValue::default(), FullProbe::new(bug));
     let replica = Replica::new(config, [7; 32], recovered, machine, probe, CLOCKS, &mut fx);
     (replica, fx)
+}
+
+fn booted_from(promised: Ballot, records: Vec<Record>) -> (TestReplica, Effects) {
+    let recovered = Recovered {
+        promised,
+        records,
+        ..Recovered::default()
+    };
+    booted(None, recovered)
 }
 
 /// Returns a leader at `BALLOT` whose phase 1 recovered the slots below `recovered_end`.
@@ -155,11 +164,7 @@ fn recent_slot_from_a_lagging_peer_is_valid() {
     behind.core.send_chosen(NodeId(1), newest, &mut fx);
     assert!(fx.sends.is_empty(), "the peer might reject the reply");
     // Earlier releases send it.
-    let observed = Message::CatchUpReply {
-        from: newest,
-        values: vec![Value::noop()],
-        chosen_below: behind.core.chosen_below(),
-    };
+    let observed = catch_up_reply(newest, Value::noop(), behind.core.chosen_below());
     let (mut other, _) = replica(None);
     assert!(
         !other.is_valid_message(NodeId(0), &observed),
@@ -368,12 +373,6 @@ fn read_larger_than_a_batch_is_refused() {
     assert_eq!(fx.replies[0].1.outcome, Outcome::TooLarge);
 }
 
-fn encoded(operation: Operation<'_>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    operation.encode(&mut bytes);
-    bytes
-}
-
 #[test]
 #[should_panic(expected = "contract ReadSeesItsIndex")]
 fn read_before_its_index_is_applied_fails_an_assertion() {
@@ -386,10 +385,7 @@ fn read_before_its_index_is_applied_fails_an_assertion() {
 #[should_panic(expected = "contract ReplySentIsAllowed")]
 fn reply_for_an_unapplied_slot_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    let place = CommandPosition {
-        slot: Slot(5),
-        index: 0,
-    };
+    let place = first_in(Slot(5));
     let key = RequestKey::of(RequestId::Nonce(1), ClientAddr(1));
     let (commands, executor) = (&mut replica.commands, &mut replica.executor);
     let ended = CommandOutcome::Done(place);
@@ -398,22 +394,14 @@ fn reply_for_an_unapplied_slot_fails_an_assertion() {
 
 #[test]
 fn missing_committed_slot_halts_recovery() {
-    let vote = |slot| Record::Vote {
-        slot: Slot(slot),
-        ballot: BALLOT,
-        value: Value::noop(),
-    };
+    let vote = |slot| vote_record(Slot(slot), BALLOT, Value::noop());
     let halt = |slots: &[u64]| {
         let mut records: Vec<Record> = slots.iter().copied().map(vote).collect();
         records.push(Record::ChosenBelow {
             slot: Slot(3),
             end: Slot(5),
         });
-        let recovered = Recovered {
-            records,
-            ..Recovered::default()
-        };
-        booted(None, recovered).1.halt
+        booted_from(Ballot::ZERO, records).1.halt
     };
     assert_eq!(halt(&[0, 1, 2, 4]), None);
     assert_eq!(halt(&[0, 2, 4]), Some(Halt::SlotMissing(Slot(1))));
@@ -499,19 +487,10 @@ fn repair_ends_without_a_leader_once_its_bound_is_known() {
     let (mut replica, mut fx) = replica(None);
     replica.repair = Repair::of(BALLOT);
     let above = BALLOT.next_for(NodeId(1));
-    let heartbeat = Message::Heartbeat {
-        ballot: above,
-        round: 1,
-        chosen_below: Slot(1),
-        reported_below: Slot(1),
-    };
+    let heartbeat = heartbeat(above, Slot(1));
     replica.on_message(CLOCKS, NodeId(1), heartbeat, &mut fx);
     assert!(fx.snapshot.is_none());
-    let value = Message::CatchUpReply {
-        from: Slot(0),
-        values: vec![Value::noop()],
-        chosen_below: Slot(1),
-    };
+    let value = catch_up_reply(Slot(0), Value::noop(), Slot(1));
     replica.on_message(CLOCKS, NodeId(2), value, &mut fx);
     assert_eq!(fx.snapshot.map(|snapshot| snapshot.below), Some(Slot(1)));
 }
@@ -524,12 +503,7 @@ fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
     let later = Mono(HUNG_DISK_TIMEOUTS.get() * (replica.core.config.election_max.0 + 1));
     let mut answers = |mono| {
         let mut fx = Effects::default();
-        let heartbeat = Message::Heartbeat {
-            ballot: BALLOT.next_for(NodeId(1)),
-            round: 1,
-            chosen_below: Slot(0),
-            reported_below: Slot(0),
-        };
+        let heartbeat = heartbeat(BALLOT.next_for(NodeId(1)), Slot(0));
         replica.on_message(Now { mono, ..CLOCKS }, NodeId(1), heartbeat, &mut fx);
         fx.sends.len()
     };

@@ -204,18 +204,26 @@ impl Acceptor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::NodeId;
+
     use crate::probe::FullProbe;
 
     fn ballot(round: u64) -> Ballot {
-        Ballot {
-            round,
-            node: NodeId(0),
-        }
+        crate::tests::ballot(round, 0)
     }
 
     fn value(text: &str) -> Value {
         Value(text.as_bytes().into())
+    }
+
+    /// Asks for an accept in slot 0, at a ballot whose promise is durable.
+    fn offer(acceptor: &mut Acceptor, round: u64, text: &str) -> AcceptDecision {
+        let probe = &mut FullProbe::default();
+        acceptor.on_accept(ballot(round), Slot(0), &value(text), true, probe)
+    }
+
+    fn store(acceptor: &mut Acceptor, round: u64, slot: Slot, text: &str, lsn: Lsn) {
+        let probe = &mut FullProbe::default();
+        acceptor.store_accept(ballot(round), slot, value(text), lsn, probe);
     }
 
     #[test]
@@ -227,23 +235,11 @@ mod tests {
             "an equal prepare is answered again"
         );
         assert!(!acceptor.on_prepare(ballot(1), &mut probe));
-        assert_eq!(
-            acceptor.on_accept(ballot(1), Slot(0), &value("a"), true, &mut probe),
-            AcceptDecision::Refused
-        );
-        assert_eq!(
-            acceptor.on_accept(ballot(2), Slot(0), &value("a"), true, &mut probe),
-            AcceptDecision::New
-        );
-        acceptor.store_accept(ballot(2), Slot(0), value("a"), Lsn(1), &mut probe);
-        assert_eq!(
-            acceptor.on_accept(ballot(2), Slot(0), &value("a"), true, &mut probe),
-            AcceptDecision::Again(Lsn(1))
-        );
-        assert_eq!(
-            acceptor.on_accept(ballot(2), Slot(0), &value("b"), true, &mut probe),
-            AcceptDecision::Contradiction
-        );
+        assert_eq!(offer(&mut acceptor, 1, "a"), AcceptDecision::Refused);
+        assert_eq!(offer(&mut acceptor, 2, "a"), AcceptDecision::New);
+        store(&mut acceptor, 2, Slot(0), "a", Lsn(1));
+        assert_eq!(offer(&mut acceptor, 2, "a"), AcceptDecision::Again(Lsn(1)));
+        assert_eq!(offer(&mut acceptor, 2, "b"), AcceptDecision::Contradiction);
     }
 
     #[test]
@@ -254,10 +250,7 @@ mod tests {
             AcceptDecision::PromiseFirst
         );
         assert_eq!(acceptor.promised(), ballot(3));
-        assert_eq!(
-            acceptor.on_accept(ballot(3), Slot(0), &value("a"), true, &mut probe),
-            AcceptDecision::New
-        );
+        assert_eq!(offer(&mut acceptor, 3, "a"), AcceptDecision::New);
     }
 
     #[test]
@@ -273,10 +266,7 @@ mod tests {
     #[test]
     fn higher_replica_id_wins_within_a_round() {
         let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
-        let of = |node| Ballot {
-            round: 1,
-            node: NodeId(node),
-        };
+        let of = |node| crate::tests::ballot(1, node);
         let promises = [1, 0, 2].map(|node| acceptor.on_prepare(of(node), &mut probe));
         assert_eq!(promises, [true, false, true]);
         assert_eq!(
@@ -291,10 +281,7 @@ mod tests {
         for (round, text) in [(1, "a"), (3, "b")] {
             let (ballot, value) = (ballot(round), value(text));
             acceptor.on_prepare(ballot, &mut probe);
-            assert_eq!(
-                acceptor.on_accept(ballot, Slot(0), &value, true, &mut probe),
-                AcceptDecision::New
-            );
+            assert_eq!(offer(&mut acceptor, round, text), AcceptDecision::New);
             acceptor.store_accept(ballot, Slot(0), value, Lsn(round), &mut probe);
         }
         let reported: Vec<_> = acceptor.accepts_from(Slot(0)).collect();
@@ -310,13 +297,7 @@ mod tests {
     fn uncommitted_accepts_are_reported_in_slot_order() {
         let mut acceptor = Acceptor::recover(ballot(1), SortedDeque::new());
         for slot in [4, 1, 2].map(Slot) {
-            acceptor.store_accept(
-                ballot(1),
-                slot,
-                value("a"),
-                Lsn(1),
-                &mut FullProbe::default(),
-            );
+            store(&mut acceptor, 1, slot, "a", Lsn(1));
         }
         let reported = |acceptor: &Acceptor, from| {
             let votes = acceptor.accepts_from(from);
@@ -340,7 +321,7 @@ mod tests {
         let mut acceptor = Acceptor::recover(ballot(1), votes);
         assert!(!acceptor.on_prepare(ballot(3), &mut probe));
         assert_eq!(
-            acceptor.on_accept(ballot(4), Slot(0), &value("a"), true, &mut probe),
+            offer(&mut acceptor, 4, "a"),
             AcceptDecision::Again(Lsn(0)),
             "a retransmitted accept is not logged again"
         );
@@ -349,13 +330,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract VotePrecedesMaxBal")]
     fn accept_above_the_promise_fails_an_assertion() {
-        Acceptor::default().store_accept(
-            ballot(1),
-            Slot(0),
-            value("a"),
-            Lsn(1),
-            &mut FullProbe::default(),
-        );
+        store(&mut Acceptor::default(), 1, Slot(0), "a", Lsn(1));
     }
 
     #[test]
@@ -363,13 +338,7 @@ mod tests {
     fn accept_below_the_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), SortedDeque::new());
         acceptor.truncate_below(Slot(3), &mut FullProbe::default());
-        acceptor.store_accept(
-            ballot(5),
-            Slot(2),
-            value("a"),
-            Lsn(1),
-            &mut FullProbe::default(),
-        );
+        store(&mut acceptor, 5, Slot(2), "a", Lsn(1));
     }
 
     #[test]
@@ -385,19 +354,7 @@ mod tests {
     #[should_panic(expected = "contract AcceptedBallotsIncrease")]
     fn second_accept_at_the_same_ballot_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), SortedDeque::new());
-        acceptor.store_accept(
-            ballot(2),
-            Slot(0),
-            value("a"),
-            Lsn(1),
-            &mut FullProbe::default(),
-        );
-        acceptor.store_accept(
-            ballot(2),
-            Slot(0),
-            value("b"),
-            Lsn(2),
-            &mut FullProbe::default(),
-        );
+        store(&mut acceptor, 2, Slot(0), "a", Lsn(1));
+        store(&mut acceptor, 2, Slot(0), "b", Lsn(2));
     }
 }

@@ -416,6 +416,7 @@ impl Elector {
 mod tests {
     use super::*;
     use crate::probe::FullProbe;
+    use crate::tests::ballot;
 
     const LOW: Span = Span(100);
     const HIGH: Span = Span(200);
@@ -426,13 +427,6 @@ mod tests {
 
     fn three() -> Quorum {
         Quorum::majority(3)
-    }
-
-    fn ballot(round: u64, node: u8) -> Ballot {
-        Ballot {
-            round,
-            node: NodeId(node),
-        }
     }
 
     #[test]

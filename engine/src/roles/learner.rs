@@ -212,10 +212,7 @@ mod tests {
     use super::*;
     use crate::probe::FullProbe;
 
-    const BALLOT: Ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
+    const BALLOT: Ballot = crate::tests::ballot(1, 0);
 
     fn value(text: &str) -> Value {
         Value(text.as_bytes().into())

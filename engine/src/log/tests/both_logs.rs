@@ -1,12 +1,11 @@
 //! The recovery tests that every log must pass. Each runs on files and on a ring.
 
 use proptest::prelude::*;
-use synod_port::files::DiskError;
 
 use super::corruption::{assert_complete_or_failed, example_steps};
 use super::host::{
-    Host, boot, boot_twice, config, formatted, medium_after, new_host, peak_segments_in_crash_loop,
-    ring_of, run, steps, steps_with_snapshots,
+    Host, boot, boot_twice, config, formatted, index_of, medium_after, new_host,
+    peak_segments_in_crash_loop, ring_of, run, steps, steps_with_snapshots,
 };
 use super::salvage::count_superseded;
 use super::{cases, stride};
@@ -110,8 +109,7 @@ fn crash_and_power_loss_during_a_snapshot_lose_nothing(medium: LogMedium) {
             (0..kill).for_each(|_| host.complete());
             host.restart(false);
             (0..cut).for_each(|_| host.complete());
-            host.restart(true);
-            host.run_until_idle();
+            host.power_cycle();
             let halted = host.halted;
             assert!(
                 host.ready,
@@ -189,8 +187,7 @@ fn unreadable_disk_halts_after_retries(medium: LogMedium) {
     let mut host = new_host(medium, 0, ());
     for _ in 0..100 {
         if let Some((op, _)) = host.running.pop_front() {
-            let now = host.now;
-            host.with(|store, disk, probe| store.on_disk(now, op, Err(DiskError::Io), disk, probe));
+            host.fail(op);
         } else {
             host.complete();
         }
@@ -223,19 +220,12 @@ fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair(medium: Log
             host.append(300);
             host.save();
             host.run_until_idle();
-            host.restart(true);
-            host.run_until_idle();
+            host.power_cycle();
             assert_eq!(host.halted, None, "{} byte {at}", files[file].0);
             host.append(300);
             host.save();
             host.run_until_idle();
-            let number_of = |prefix: &str| {
-                let files = host.disk.image();
-                let named = files
-                    .iter()
-                    .filter(|file| file.0.as_str().starts_with(prefix));
-                named.count()
-            };
+            let number_of = |prefix| host.disk.names(prefix).len();
             let logs = if medium == LogMedium::Files { 2 } else { 1 };
             assert_eq!((number_of("log-"), number_of("snap-")), (logs, 2));
         }
@@ -246,15 +236,13 @@ fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair(medium: Log
 fn crash_loop_during_a_repair_leaves_a_bounded_number_of_segments(medium: LogMedium) {
     let (disk, whole) = medium_after(medium, 1, &example_steps());
     let mut files = disk.image();
-    let log = files
-        .iter_mut()
-        .find(|file| file.0.as_str().starts_with("log-"));
+    let log = index_of(&files, "log-");
     let first_record = if medium == LogMedium::Files {
         SECTOR
     } else {
         3 * SECTOR
     };
-    log.expect("a log exists").1[first_record + 9] ^= 1;
+    files[log].1[first_record + 9] ^= 1;
     let before = files.len();
     for operations in 0..60 {
         let mut host = Host::new(config(), FakeDisk::with(files.clone()), operations, ());

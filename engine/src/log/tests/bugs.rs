@@ -6,15 +6,14 @@ use synod_port::files::FileName;
 
 use crate::bugs::Bug;
 use crate::config::SECTOR;
-use crate::ids::{Ballot, NodeId};
+use crate::ids::Ballot;
 use crate::io::Halt;
-use crate::log::fake_disk::FakeDisk;
-use crate::log::store;
 use crate::log::tests::host::{
-    Host, Step, boot, boot_with_probe, config, disk_after, host_with_large_blocks, run,
-    steps_with_snapshots,
+    Host, Step, boot, boot_with_bug, booted_host, disk_after, host_with_large_blocks, index_of,
+    run, steps_with_snapshots,
 };
 use crate::probe::{BugInjector, FullProbe};
+use crate::tests::ballot;
 
 /// Whether any of 3,000 random runs of a store with `bug` violates the model.
 pub(super) fn is_detected(
@@ -91,10 +90,7 @@ fn corrupt_group_is_detected_unless_a_bug_is_injected() {
     // The second boot's segment has a group of three sectors, and then the last group.
     let (disk, whole) = disk_after(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     let (files, count, segment) = (disk.image(), whole.records.len(), 2);
-    let at = files
-        .iter()
-        .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot creates a segment");
+    let at = index_of(&files, "log-00000002");
     for (sector, bug, lost) in [
         (4, Bug::BitrotTailTakenAsTorn, 1),
         (2, Bug::MidlogCorruptionIsTail, 2),
@@ -102,7 +98,7 @@ fn corrupt_group_is_detected_unless_a_bug_is_injected() {
     ] {
         let bad = with_bit_flipped(&files, at, sector as usize * SECTOR + 100);
         assert_eq!(boot(bad.clone()), Err(Halt::LogDamaged { segment, sector }));
-        let found = boot_with_probe(bad, BugInjector::new(Some(bug)));
+        let found = boot_with_bug(bad, bug);
         let records = found.map(|found| found.records.len());
         assert_eq!(records, Ok(count - lost), "{bug:?}");
     }
@@ -112,13 +108,10 @@ fn corrupt_group_is_detected_unless_a_bug_is_injected() {
 fn corrupt_payload_is_detected_unless_the_bug_is_injected() {
     let (disk, whole) = disk_after(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     let files = disk.image();
-    let at = files
-        .iter()
-        .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot creates a segment");
+    let at = index_of(&files, "log-00000002");
     let bad = with_bit_flipped(&files, at, 2 * SECTOR + 100);
     assert!(matches!(boot(bad.clone()), Err(Halt::LogDamaged { .. })));
-    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::CorruptEntryForwarded)));
+    let found = boot_with_bug(bad, Bug::CorruptEntryForwarded);
     let found = found.expect("the corrupt record decodes");
     assert_eq!(found.records.len(), whole.records.len());
     assert_ne!(found.records, whole.records);
@@ -126,17 +119,15 @@ fn corrupt_payload_is_detected_unless_the_bug_is_injected() {
 
 #[test]
 fn misdirected_group_is_detected_unless_the_bug_is_injected() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.run_until_idle();
+    let mut host = booted_host(0, ());
     for size in [9, 12] {
         host.append(size);
         host.run_until_idle();
     }
     let mut files = host.disk.image();
     assert_eq!(boot(files.clone()).map(|found| found.records.len()), Ok(2));
-    let mut logs = files.iter_mut();
-    let log = logs.find(|(name, _)| name.as_str() == "log-00000001");
-    let (_, log) = log.expect("the first boot creates a segment");
+    let at = index_of(&files, "log-00000001");
+    let log = &mut files[at].1;
     // A misdirected write put the first group over the second.
     log.copy_within(SECTOR..2 * SECTOR, 2 * SECTOR);
     log[SECTOR..2 * SECTOR].fill(0);
@@ -145,16 +136,14 @@ fn misdirected_group_is_detected_unless_the_bug_is_injected() {
         sector: 2,
     };
     assert_eq!(boot(files.clone()), Err(damage));
-    let probe = BugInjector::new(Some(Bug::ChecksumExcludesPosition));
-    let found = boot_with_probe(files, probe);
+    let found = boot_with_bug(files, Bug::ChecksumExcludesPosition);
     assert_eq!(found.map(|found| found.records.len()), Ok(1));
 }
 
 #[test]
 fn empty_disk_halts_unless_the_bug_is_injected() {
     assert_eq!(boot(Vec::new()), Err(Halt::PromiseLost));
-    let probe = BugInjector::new(Some(Bug::AmnesiacRejoinsAsVoter));
-    let found = boot_with_probe(Vec::new(), probe);
+    let found = boot_with_bug(Vec::new(), Bug::AmnesiacRejoinsAsVoter);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 
@@ -168,7 +157,7 @@ fn lost_promise_halts_unless_the_bug_is_injected() {
     assert_eq!(copies.len(), 2);
     let bad = with_bit_flipped(&with_bit_flipped(&files, copies[0], 33), copies[1], 40);
     assert_eq!(boot(bad.clone()), Err(Halt::PromiseLost));
-    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::CorruptPromiseIsFreshStart)));
+    let found = boot_with_bug(bad, Bug::CorruptPromiseIsFreshStart);
     assert_eq!(
         found.map(|found| (found.promised, whole.promised > Ballot::ZERO)),
         Ok((Ballot::ZERO, true))
@@ -177,16 +166,11 @@ fn lost_promise_halts_unless_the_bug_is_injected() {
 
 /// Raises the promise, corrupts copy A, and returns the promise that recovery finds.
 fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
-    let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 0, BugInjector::new(bug));
-    host.run_until_idle();
+    let mut host = booted_host(0, BugInjector::new(bug));
     host.promise();
     host.run_until_idle();
     let files = host.disk.image();
-    let a = files
-        .iter()
-        .position(|(name, _)| name.as_str().starts_with("promise-a"))
-        .expect("copy A exists");
+    let a = index_of(&files, "promise-a");
     boot(with_bit_flipped(&files, a, 33)).map(|found| found.promised)
 }
 
@@ -194,17 +178,13 @@ fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
 fn injected_bug_forgets_the_promise_at_restart() {
     let (disk, whole) = disk_after(1, &[Step::Settle, Step::Promise, Step::Settle]);
     assert!(whole.promised > Ballot::ZERO);
-    let probe = BugInjector::new(Some(Bug::PromiseForgottenAtRestart));
-    let found = boot_with_probe(disk.image(), probe);
+    let found = boot_with_bug(disk.image(), Bug::PromiseForgottenAtRestart);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 
 #[test]
 fn promise_survives_one_corrupt_copy_unless_a_bug_is_injected() {
-    let raised = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
+    let raised = ballot(1, 0);
     for (bug, promised) in [
         (None, Ok(raised)),
         (Some(Bug::PromiseRaisesOneCopy), Ok(Ballot::ZERO)),
@@ -217,13 +197,7 @@ fn promise_survives_one_corrupt_copy_unless_a_bug_is_injected() {
 #[test]
 #[should_panic(expected = "contract OneGroupAboveWatermark")]
 fn writing_after_an_unsynced_group_fails_an_assertion() {
-    let mut host = Host::new(
-        config(),
-        FakeDisk::with(store::format(&config())),
-        0,
-        FullProbe::new(Some(Bug::WriteAfterFailedFsyncAcked)),
-    );
-    host.run_until_idle();
+    let mut host = booted_host(0, FullProbe::new(Some(Bug::WriteAfterFailedFsyncAcked)));
     host.append(9);
     host.append(9);
     host.disk.fail_sync = true;
@@ -233,13 +207,7 @@ fn writing_after_an_unsynced_group_fails_an_assertion() {
 #[test]
 #[should_panic(expected = "contract PromiseMonotonic")]
 fn lower_promise_fails_an_assertion() {
-    let mut host = Host::new(
-        config(),
-        FakeDisk::with(store::format(&config())),
-        0,
-        FullProbe::new(None),
-    );
-    host.run_until_idle();
+    let mut host = booted_host(0, FullProbe::new(None));
     host.promise();
     host.run_until_idle();
     host.with(|store, disk, probe| store.promise(Ballot::ZERO, disk, probe));

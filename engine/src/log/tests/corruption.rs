@@ -1,7 +1,7 @@
 //! Tests that recovery either detects corruption or returns the complete state. It must never
 //! return a part of the state, and never panic.
 
-use synod_port::files::{DiskError, DiskOp, FileName};
+use synod_port::files::{DiskOp, FileName};
 
 use crate::config::{Config, SECTOR};
 use crate::ids::{Ballot, NodeId};
@@ -9,7 +9,8 @@ use crate::io::Halt;
 use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, Step, boot, boot_twice, config, disk_after, disk_after_final_promise, run,
+    Host, Step, boot, boot_twice, booted_host, config, disk_after, disk_after_final_promise,
+    index_of, run,
 };
 use crate::probe::FullProbe;
 use crate::recovered::Recovered;
@@ -79,9 +80,7 @@ fn loss_of_groups_synced_before_the_last_promise_is_detected() {
     logless.retain(|(name, _)| !name.as_str().starts_with("log-"));
     assert!(logless.len() < files.len() && boot(logless).is_err());
 
-    let last = last_used(&files);
-    let last = files.iter().position(|(name, _)| *name == last);
-    let last = last.expect("the segment exists");
+    let last = index_of(&files, last_used(&files).as_str());
     let sectors = files[last].1.chunks_exact(SECTOR);
     let used = |(at, sector): (usize, &[u8])| sector.iter().any(|byte| *byte != 0).then_some(at);
     let used: Vec<usize> = sectors.enumerate().skip(1).filter_map(used).collect();
@@ -176,8 +175,7 @@ pub(super) fn last_used(files: &[(FileName, Vec<u8>)]) -> FileName {
 
 #[test]
 fn loss_of_the_replacement_segment_after_a_failed_fsync_is_detected() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 4, ());
-    host.run_until_idle();
+    let mut host = booted_host(4, ());
     host.append(600);
     host.run_until_idle();
     host.disk.fail_sync = true;
@@ -193,9 +191,7 @@ fn loss_of_the_replacement_segment_after_a_failed_fsync_is_detected() {
 
 #[test]
 fn older_snapshot_without_its_log_is_replaced() {
-    let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 4, FullProbe::new(None));
-    host.run_until_idle();
+    let mut host = booted_host(4, FullProbe::new(None));
     let grow = |host: &mut Host<FullProbe>| {
         for size in [1500, 1500, 1500] {
             host.append(size);
@@ -206,18 +202,14 @@ fn older_snapshot_without_its_log_is_replaced() {
     };
     (0..3).for_each(|_| grow(&mut host));
     let mut files = host.disk.image();
-    let has_prefix = |(name, _): &(FileName, Vec<u8>), prefix| name.as_str().starts_with(prefix);
-    let first = files.iter().position(|file| has_prefix(file, "log-"));
-    files.remove(first.expect("a segment exists"));
+    files.remove(index_of(&files, "log-"));
     host.disk = FakeDisk::with(files);
     host.restart(false);
     host.run_until_idle();
     assert!(host.ready && host.halted.is_none());
     grow(&mut host);
     assert!(host.reported_corruption, "only one snapshot is usable");
-    let files = host.disk.image();
-    let snapshots = files.iter().filter(|file| has_prefix(file, "snap-"));
-    assert_eq!(snapshots.count(), 2);
+    assert_eq!(host.disk.names("snap-").len(), 2);
 }
 
 #[test]
@@ -241,6 +233,13 @@ fn missing_file_is_detected_or_harmless() {
 #[test]
 fn unrelated_files_are_ignored() {
     let (disk, whole) = disk_after(7, &example_steps());
+    let assert_ignored = |name, content: &[u8]| {
+        let mut files = disk.image();
+        let file = FileName::new(name).expect("the name is valid");
+        files.push((file, content.to_vec()));
+        let found = boot_twice(files, &whole).expect("the files are intact");
+        assert_complete_or_failed(&Ok(found), &whole, name);
+    };
     for name in [
         "core",
         "log-1",
@@ -253,27 +252,10 @@ fn unrelated_files_are_ignored() {
         "log-9999999999999999999",
         "promise-b-9999999999999",
     ] {
-        let mut files = disk.image();
-        files.push((
-            FileName::new(name).expect("the name is valid"),
-            b"anything".to_vec(),
-        ));
-        assert_complete_or_failed(
-            &Ok(boot_twice(files, &whole).expect("the files are intact")),
-            &whole,
-            name,
-        );
+        assert_ignored(name, b"anything");
     }
-    let mut files = disk.image();
-    files.push((
-        FileName::new("tmp-00000099").expect("the name is valid"),
-        b"half a segment".to_vec(),
-    ));
-    assert_complete_or_failed(
-        &Ok(boot_twice(files, &whole).expect("the files are intact")),
-        &whole,
-        "a segment that was being prepared",
-    );
+    // A segment that was being prepared.
+    assert_ignored("tmp-00000099", b"half a segment");
 }
 
 #[test]
@@ -347,10 +329,7 @@ fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
                 {
                     host.running.pop_front();
                     failures += 1;
-                    let now = host.now;
-                    host.with(|store, disk, probe| {
-                        store.on_disk(now, op, Err(DiskError::Io), disk, probe)
-                    });
+                    host.fail(op);
                 }
                 _ => host.complete(),
             }
@@ -374,9 +353,8 @@ fn corrupt_log_halts_a_cluster_of_one() {
         host.run_until_idle();
     }
     let mut files = host.disk.image();
-    let mut logs = files.iter_mut();
-    let log = logs.find(|(name, _)| name.as_str().starts_with("log-"));
-    log.expect("a segment exists").1[SECTOR + 100] ^= 1;
+    let log = index_of(&files, "log-");
+    files[log].1[SECTOR + 100] ^= 1;
     let mut host = Host::new(alone, FakeDisk::with(files), 0, ());
     host.run_until_idle();
     let halt = host.halted;
@@ -386,36 +364,27 @@ fn corrupt_log_halts_a_cluster_of_one() {
 #[test]
 fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
     for (is_newest, halt) in [(false, None), (true, Some(Halt::Unreadable))] {
-        let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-        host.run_until_idle();
+        let mut host = booted_host(0, ());
         for _ in 0..2 {
             host.append(701);
             host.save();
             host.run_until_idle();
         }
-        let names = host.disk.image().into_iter().map(|(name, _)| name);
-        let mut names = names.filter(|name| name.as_str().starts_with("snap-"));
-        let bad = if is_newest {
-            names.next_back()
-        } else {
-            names.next()
-        };
+        let names = host.disk.names("snap-");
+        let bad = names[if is_newest { names.len() - 1 } else { 0 }];
         host.restart(true);
         let mut tried = false;
         while host.halted.is_none() && !host.ready {
             // The snapshot is unreadable, and the test of the disk fails once.
             let fails = |what: &DiskOp| match what {
-                DiskOp::Read { file, .. } => Some(*file) == bad,
+                DiskOp::Read { file, .. } => *file == bad,
                 DiskOp::Create(_) => !tried,
                 _ => false,
             };
             let at = host.running.iter().position(|(_, what)| fails(what));
             if let Some((op, what)) = at.and_then(|at| host.running.remove(at)) {
                 tried |= matches!(what, DiskOp::Create(_));
-                let now = host.now;
-                host.with(|store, disk, probe| {
-                    store.on_disk(now, op, Err(DiskError::Io), disk, probe)
-                });
+                host.fail(op);
             } else {
                 host.complete();
             }
@@ -428,11 +397,7 @@ fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
 fn misdirected_header_is_corruption_and_not_an_unknown_format() {
     let (disk, whole) = disk_after(3, &example_steps());
     let files = disk.image();
-    let of = |prefix| {
-        let has_prefix = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with(prefix);
-        files.iter().position(has_prefix).expect("the file exists")
-    };
-    let (log, promise) = (of("log-"), of("promise-a"));
+    let (log, promise) = (index_of(&files, "log-"), index_of(&files, "promise-a"));
     let with = |to: usize, from: usize| {
         let mut files = files.clone();
         let header = files[from].1[..SECTOR].to_vec();
@@ -446,17 +411,13 @@ fn misdirected_header_is_corruption_and_not_an_unknown_format() {
 
 #[test]
 fn boots_without_writes_leak_no_files() {
-    let files = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), files, 3, ());
-    host.run_until_idle();
+    let mut host = booted_host(3, ());
     run(&mut host, &example_steps());
     host.run_until_idle();
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     let files = host.disk.image().len();
     for _ in 0..20 {
-        host.restart(true);
-        host.run_until_idle();
+        host.power_cycle();
         assert_eq!(host.disk.image().len(), files);
     }
 }

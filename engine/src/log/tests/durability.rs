@@ -11,8 +11,8 @@ use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, boot, boot_with_config, config, host_with_large_blocks, run, segments, some_snapshot,
-    steps_with_snapshots,
+    Host, boot, boot_with_config, booted_host, config, host_with_large_blocks, index_of, run,
+    segments, some_snapshot, steps_with_snapshots,
 };
 use crate::probe::FullProbe;
 use crate::record::Record;
@@ -20,8 +20,7 @@ use crate::recovered::Recovered;
 
 #[test]
 fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.run_until_idle();
+    let mut host = booted_host(0, ());
     // Appends an accept, and takes the two snapshots that compaction needs. No slot is chosen.
     let has_the_first_after_a_vote = |host: &mut Host<()>| {
         host.append(2000);
@@ -30,10 +29,7 @@ fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
             host.write_snapshot(some_snapshot(Slot(0)));
             host.run_until_idle();
         }
-        let files = host.disk.image();
-        files
-            .iter()
-            .any(|(name, _)| name.as_str() == "log-00000001")
+        !host.disk.names("log-00000001").is_empty()
     };
     for _ in 0..6 {
         assert!(has_the_first_after_a_vote(&mut host));
@@ -49,15 +45,13 @@ fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
 
 #[test]
 fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.run_until_idle();
+    let mut host = booted_host(0, ());
     host.promise();
     host.run_until_idle();
     let before = host.disk.image();
     host.promise();
     host.run_until_idle();
-    let is_copy = |(name, _): &(FileName, Vec<u8>)| name.as_str().starts_with("promise-");
-    let first = before.iter().position(is_copy).expect("the copies exist");
+    let first = index_of(&before, "promise-");
     // The file of copy B is stale, or is new and still empty.
     for left in [before[first + 1].1.clone(), Vec::new()] {
         let mut files = host.disk.image();
@@ -68,8 +62,7 @@ fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
 
 #[test]
 fn queued_records_share_an_fsync() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.run_until_idle();
+    let mut host = booted_host(0, ());
     (0..10).for_each(|_| host.append(8));
     let mut syncs = Vec::new();
     while !host.idle() {
@@ -136,20 +129,13 @@ fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
 #[test]
 fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
     for full in [false, true] {
-        let disk = FakeDisk::with(store::format(&config()));
-        let mut host = Host::new(config(), disk, 0, FullProbe::new(None));
-        host.run_until_idle();
+        let mut host = booted_host(0, FullProbe::new(None));
         for _ in 0..2 {
             host.append(9);
             host.save();
             host.run_until_idle();
         }
-        let damaged = |host: &Host<_>| {
-            let names = host.disk.image().into_iter().map(|(name, _)| name);
-            names
-                .filter(|name| name.as_str().starts_with("snap-"))
-                .max()
-        };
+        let damaged = |host: &Host<_>| host.disk.names("snap-").pop();
         let newest = damaged(&host).expect("snapshots exist");
         host.disk.corrupt(newest, 100);
         host.lose_snapshot(Slot(1));
@@ -171,9 +157,7 @@ fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
 
 #[test]
 fn snapshot_restored_by_a_power_loss_is_removed_again() {
-    let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 0, FullProbe::new(None));
-    host.run_until_idle();
+    let mut host = booted_host(0, FullProbe::new(None));
     let mut files = Vec::new();
     for _ in 0..3 {
         host.append(9);
@@ -183,16 +167,12 @@ fn snapshot_restored_by_a_power_loss_is_removed_again() {
         files.retain(|(old, _): &(FileName, _)| image.iter().all(|(name, _)| name != old));
         files.extend(image);
     }
-    let snapshots = |files: &[(FileName, Vec<u8>)]| {
-        let names = files.iter().map(|(name, _)| name.as_str());
-        names.filter(|name| name.starts_with("snap-")).count()
-    };
-    assert_eq!(snapshots(&files), 3);
     host.disk = FakeDisk::with(files);
+    assert_eq!(host.disk.names("snap-").len(), 3);
     host.restart(false);
     host.run_until_idle();
     assert!(host.ready);
-    assert_eq!(snapshots(&host.disk.image()), 2);
+    assert_eq!(host.disk.names("snap-").len(), 2);
 }
 
 #[test]
@@ -210,9 +190,7 @@ fn boot_on_a_full_disk_removes_the_partly_received_snapshot() {
 
 #[test]
 fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
-    let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 1, FullProbe::new(None));
-    host.run_until_idle();
+    let mut host = booted_host(1, FullProbe::new(None));
     host.append(701);
     // The record's fsync fails, and then the directory fsync for the replacement segment.
     let (mut failures, mut most) = (0, 0);
@@ -242,11 +220,7 @@ fn boot_with_corrupt_installed_snapshot(nodes: u8) -> Result<Recovered, Halt> {
         host.save();
         host.run_until_idle();
     }
-    host.with(|store, disk, probe| {
-        let installed = Record::Installed { slot: Slot(2) };
-        store.append(std::iter::once(installed), disk, probe);
-        None
-    });
+    host.append_records(&[Record::Installed { slot: Slot(2) }]);
     host.run_until_idle();
     let mut files = host.disk.image();
     assert!(boot_with_config(config.clone(), files.clone(), ()).is_ok());

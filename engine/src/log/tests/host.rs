@@ -4,9 +4,10 @@
 use std::collections::VecDeque;
 
 use proptest::prelude::*;
-use synod_port::files::{DiskOp, FileName, OpId};
+use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
+use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::{Config, SECTOR};
 use crate::ids::{Ballot, ClusterId, Incarnation, Lsn, NodeId, Slot};
@@ -16,11 +17,12 @@ use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::log::store::{self, Compaction, Store, StoreEvent};
 use crate::log::{LogMedium, RingSize};
-use crate::probe::{FullProbe, Probe};
+use crate::probe::{BugInjector, FullProbe, Probe};
 use crate::record::Record;
 use crate::recovered::Recovered;
 use crate::snapshot::{Snapshot, SnapshotId};
-use crate::time::{Mono, Now, Span, Wall};
+use crate::tests::{ballot, vote_record};
+use crate::time::{Now, Span};
 
 /// The salt of every ring in these tests.
 pub(super) const SALT: u64 = 0x5a17_0123_4567_89ab;
@@ -47,6 +49,19 @@ pub(super) fn formatted(config: &Config, medium: LogMedium) -> FakeDisk {
 /// Returns a new store with the default settings of these tests.
 pub(super) fn new_host<P: Probe>(medium: LogMedium, seed: u64, probe: P) -> Host<P> {
     Host::new(config(), formatted(&config(), medium), seed, probe)
+}
+
+/// Returns a new store on files, after its first boot.
+pub(super) fn booted_host<P: Probe>(seed: u64, probe: P) -> Host<P> {
+    let mut host = new_host(LogMedium::Files, seed, probe);
+    host.run_until_idle();
+    host
+}
+
+/// Returns the index of the first file whose name starts with `prefix`.
+pub(super) fn index_of(files: &[(FileName, Vec<u8>)], prefix: &str) -> usize {
+    let has_prefix = |(name, _): &(FileName, _)| name.as_str().starts_with(prefix);
+    files.iter().position(has_prefix).expect("the file exists")
 }
 
 #[derive(Default)]
@@ -126,10 +141,7 @@ impl<P: Probe> Host<P> {
             dice: TestRng(seed),
             store,
             probe,
-            now: Now {
-                mono: Mono(0),
-                wall: Wall(0),
-            },
+            now: Now::default(),
             ops,
             running: VecDeque::new(),
             halted: None,
@@ -354,6 +366,12 @@ impl<P: Probe> Host<P> {
         self.with(|store, disk, probe| store.on_disk(now, op, result, disk, probe));
     }
 
+    /// Reports an I/O error for an operation that the test has taken from `running`.
+    pub(super) fn fail(&mut self, op: OpId) {
+        let now = self.now;
+        self.with(|store, disk, probe| store.on_disk(now, op, Err(DiskError::Io), disk, probe));
+    }
+
     pub(super) fn idle(&self) -> bool {
         self.halted.is_some() || (self.running.is_empty() && self.store.deadline().is_none())
     }
@@ -379,18 +397,16 @@ impl<P: Probe> Host<P> {
         let record = match size % 3 {
             0 => Record::Learned { slot, value },
             1 => Record::ChosenBelow { slot, end: slot },
-            _ => Record::Vote {
-                slot,
-                ballot: Ballot {
-                    round: size as u64,
-                    node: NodeId(2),
-                },
-                value,
-            },
+            _ => vote_record(slot, ballot(size as u64, 2), value),
         };
         self.appended.push(record.clone());
+        self.append_records(&[record]);
+    }
+
+    /// Appends `records` to the store, but not to the model.
+    pub(super) fn append_records(&mut self, records: &[Record]) {
         self.with(|store, disk, probe| {
-            store.append(std::iter::once(record), disk, probe);
+            store.append(records.iter().cloned(), disk, probe);
             None
         });
     }
@@ -411,13 +427,16 @@ impl<P: Probe> Host<P> {
 
     pub(super) fn promise(&mut self) {
         if self.ready {
-            self.requested = Ballot {
-                round: self.requested.round.max(self.promised.round) + 1,
-                node: NodeId(0),
-            };
+            self.requested = ballot(self.requested.round.max(self.promised.round) + 1, 0);
             let ballot = self.requested;
             self.with(|store, disk, probe| store.promise(ballot, disk, probe));
         }
+    }
+
+    /// Cuts the power, and runs the next boot until the store is idle.
+    pub(super) fn power_cycle(&mut self) {
+        self.restart(true);
+        self.run_until_idle();
     }
 
     /// Kills the process, with a power loss if `power` is set, and boots with a random segment
@@ -525,16 +544,13 @@ pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
     }
     host.disk.full = false;
     host.run_until_idle();
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     assert!(host.ready && host.halted.is_none() && (!host.reported_corruption || was_full));
 }
 
 /// Returns the number of segment files.
 pub(super) fn segments<P: Probe>(host: &Host<P>) -> usize {
-    let names = host.disk.image().into_iter().map(|(name, _)| name);
-    let logs = names.filter(|name| name.as_str().starts_with("log-"));
-    logs.count()
+    host.disk.names("log-").len()
 }
 
 /// Runs a crash loop with `operations` disk operations per boot, and returns the peak number of
@@ -595,7 +611,7 @@ fn finish(mut host: Host<FullProbe>) -> (FakeDisk, Recovered) {
 
 /// Boots on `files`, without a probe.
 pub(super) fn boot(files: Vec<(FileName, Vec<u8>)>) -> Result<Recovered, Halt> {
-    boot_with_probe(files, ())
+    boot_with_config(config(), files, ())
 }
 
 /// Boots on `files`, cuts the power and boots again. The first boot must find a prefix of `whole`,
@@ -612,8 +628,7 @@ pub(super) fn boot_twice(
         return Err(halt);
     }
     let found = host.last.clone();
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     assert!(
         host.ready && host.halted.is_none(),
         "the second boot rejected files that the first accepted: {:?}",
@@ -622,12 +637,9 @@ pub(super) fn boot_twice(
     Ok(found)
 }
 
-/// Boots on `files` with a probe.
-pub(super) fn boot_with_probe(
-    files: Vec<(FileName, Vec<u8>)>,
-    probe: impl Probe,
-) -> Result<Recovered, Halt> {
-    boot_with_config(config(), files, probe)
+/// Boots on `files` with `bug` injected.
+pub(super) fn boot_with_bug(files: Vec<(FileName, Vec<u8>)>, bug: Bug) -> Result<Recovered, Halt> {
+    boot_with_config(config(), files, BugInjector::new(Some(bug)))
 }
 
 /// Boots with `config`. A corrupt log is returned as an error, even if it could be repaired.

@@ -1,11 +1,11 @@
 //! Tests of the behaviour that only a ring has: its costs, laps, redundancy and space.
 
 use proptest::prelude::*;
-use synod_port::files::{DiskError, DiskOp, FileName};
+use synod_port::files::{DiskOp, FileName};
 
 use super::corruption::example_steps;
 use super::host::{
-    Host, SALT, boot, boot_with_probe, config, formatted, medium_after, new_host, recover, ring_of,
+    Host, SALT, boot, boot_with_bug, config, formatted, medium_after, new_host, recover, ring_of,
     run, steps_with_snapshots,
 };
 use crate::bugs::Bug;
@@ -18,8 +18,9 @@ use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::FakeDisk;
 use crate::log::ring::layout::{DATA_OFFSET, OVERHEAD_BYTES, header_offsets, put_batch};
 use crate::log::store::{Store, StoreEvent};
-use crate::probe::{BugInjector, FullProbe, Probe};
+use crate::probe::{FullProbe, Probe};
 use crate::record::Record;
+use crate::tests::vote_record;
 use crate::time::{Now, Span};
 
 const DATA: usize = DATA_OFFSET as usize;
@@ -85,10 +86,7 @@ fn batches_of_an_earlier_lap_beyond_the_end_are_not_replayed() {
         (&found.records[..], found.torn),
         (&host.appended[70..], false)
     );
-    let buggy = boot_with_probe(
-        host.disk.image(),
-        BugInjector::new(Some(Bug::PmemStaleLapAccepted)),
-    );
+    let buggy = boot_with_bug(host.disk.image(), Bug::PmemStaleLapAccepted);
     assert!(buggy.is_ok_and(|it| it.records.len() > 5));
 }
 
@@ -113,17 +111,14 @@ fn salvage_does_not_take_a_value_for_a_batch() {
         let (mut value, slot) = (vec![0; 64 - 38], Slot(1));
         let forged = [Record::ChosenBelow { slot, end: slot }];
         put_batch(&mut value, 64 ^ guessed_salt, &forged);
-        let accept = Record::Vote {
-            slot: Slot(0),
-            ballot: Ballot::default(),
-            value: Value(value.into_iter().collect()),
-        };
+        let accept = vote_record(
+            Slot(0),
+            Ballot::default(),
+            Value(value.into_iter().collect()),
+        );
         let mut host = open_host(4, ());
         host.appended.push(accept.clone());
-        host.with(|store, disk, probe| {
-            store.append(std::iter::once(accept), disk, probe);
-            None
-        });
+        host.append_records(&[accept]);
         host.run_until_idle();
         let mut files = host.disk.image();
         files[0].1[DATA] ^= 1;
@@ -210,10 +205,7 @@ fn recovery_reads_around_a_poisoned_line() {
                     if (offset..offset + u64::from(length)).contains(&poisoned) =>
                 {
                     host.running.pop_front();
-                    let now = host.now;
-                    host.with(|store, disk, probe| {
-                        store.on_disk(now, op, Err(DiskError::Io), disk, probe)
-                    });
+                    host.fail(op);
                 }
                 _ => host.complete_oldest(),
             }
@@ -258,8 +250,7 @@ fn scrubber_relocates_a_corrupt_ring_without_loss() {
         host.run_until_idle();
         let is_inactive_header = at == 1024 - 512 * usize::from(image[0] & 1);
         assert_eq!(ring_file(&host).0 == old, is_inactive_header, "byte {at}");
-        host.restart(true);
-        host.run_until_idle();
+        host.power_cycle();
         assert_eq!((host.halted, host.base.len()), (None, 1), "byte {at}");
     }
 }
@@ -285,8 +276,7 @@ fn ring_grows_for_a_record_that_no_snapshot_makes_room_for() {
         (host.acked, ring_file(&host).1.len() as u64),
         (1, (32 << 10) + OVERHEAD_BYTES)
     );
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     assert_eq!(host.base.len(), 1);
 }
 
@@ -301,8 +291,7 @@ fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
     host.disk.full = false;
     host.run_until_idle();
     assert_eq!(host.acked, 1);
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     assert_eq!(host.base.len(), 1);
 }
 
@@ -320,8 +309,7 @@ fn relocation_that_does_not_fit_tries_half_the_capacity() {
         (host.acked, ring_file(&host).1.len() as u64),
         (1, (8 << 10) + OVERHEAD_BYTES)
     );
-    host.restart(true);
-    host.run_until_idle();
+    host.power_cycle();
     assert_eq!(host.base.len(), 1);
 }
 

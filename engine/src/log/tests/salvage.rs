@@ -8,13 +8,14 @@ use synod_port::files::FileName;
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::SECTOR;
-use crate::ids::{Ballot, NodeId, Slot};
+use crate::ids::Slot;
 use crate::log::LogMedium;
 use crate::log::fake_disk::TestRng;
 use crate::log::tests::corruption::last_used;
-use crate::log::tests::host::{config, new_host, recover};
+use crate::log::tests::host::{config, index_of, new_host, recover};
 use crate::probe::FullProbe;
 use crate::record::Record;
+use crate::tests::{ballot, vote_record};
 
 /// Returns the slot of an accept or a learned value.
 const fn slot_of(record: &Record) -> Option<Slot> {
@@ -32,22 +33,12 @@ fn some_records(dice: &mut TestRng) -> Vec<Record> {
     for round in 1..300 {
         let slot = chosen_below + dice.below(6);
         let value = Value([dice.below(4) as u8; 99].into());
-        let (ballot, slot) = (
-            Ballot {
-                round,
-                node: NodeId(0),
-            },
-            Slot(slot),
-        );
+        let (ballot, slot) = (ballot(round, 0), Slot(slot));
         if known.contains(&slot) {
             continue;
         }
         records.push(if dice.below(3) > 0 {
-            Record::Vote {
-                slot,
-                ballot,
-                value,
-            }
+            vote_record(slot, ballot, value)
         } else {
             known.insert(slot);
             Record::Learned { slot, value }
@@ -83,10 +74,7 @@ fn logged(
     let mut host = new_host(medium, seed, FullProbe::new(None));
     host.run_until_idle();
     for group in records.chunks(3) {
-        host.with(|store, disk, probe| {
-            store.append(group.iter().cloned(), disk, probe);
-            None
-        });
+        host.append_records(group);
         host.run_until_idle();
     }
     if promises {
@@ -100,9 +88,7 @@ fn logged(
 fn misdirected_last_write_prevents_salvage() {
     let records = some_records(&mut TestRng(1));
     let files = logged(LogMedium::Files, 1, &records, false);
-    let last = last_used(&files);
-    let last = files.iter().position(|(name, _)| *name == last);
-    let last = last.expect("the segment exists");
+    let last = index_of(&files, last_used(&files).as_str());
     let mut sectors = files[last].1.chunks_exact(SECTOR);
     let used = sectors.rposition(|sector| *sector != [0; SECTOR]);
     let used = used.expect("the segment holds a group") * SECTOR;

@@ -14,11 +14,7 @@ fn disk_usage_stays_bounded() {
     let value = [7; 50];
     let (mut most, mut reserve) = (0, 0);
     for at in 0..3_000 {
-        let put = Operation::Put {
-            key: b"x",
-            value: &value,
-        };
-        host.apply(session, at, put);
+        host.apply(session, at, put_x(&value));
         let files = host.disk.image();
         let bytes: usize = files.iter().map(|(_, bytes)| bytes.len()).sum();
         let held = files
@@ -31,11 +27,7 @@ fn disk_usage_stays_bounded() {
     assert!((20_000..100_000).contains(&most), "{most} bytes");
     assert!((1..most).contains(&reserve), "{reserve} bytes");
     host.cut_power(FullProbe::new(None));
-    let found = host.apply(session, 3_000, Operation::Get { key: b"x" });
-    assert_eq!(
-        OperationResult::decode(&found),
-        Some(OperationResult::Value(Some(&value)))
-    );
+    host.assert_x(session, 3_000, &value);
 }
 
 #[test]
@@ -45,18 +37,11 @@ fn snapshot_is_taken_at_the_byte_threshold_and_on_request() {
     let mut host = Host::new(config, FullProbe::new(None));
     let session = host.register();
     let snapshots = |host: &mut Host<FullProbe>| {
-        (0..40).for_each(|_| host.advance());
-        let files = host.disk.image();
-        let names = files.iter().map(|(name, _)| name.as_str());
-        names.filter(|name| name.starts_with("snap-")).count()
+        host.advance_times(40);
+        host.disk.names("snap-").len()
     };
     let put = |host: &mut Host<FullProbe>, at, size| {
-        let value = vec![7; size];
-        let put = Operation::Put {
-            key: b"x",
-            value: &value,
-        };
-        host.apply(session, at, put);
+        host.apply(session, at, put_x(&vec![7; size]));
         snapshots(host)
     };
     let taken = [
@@ -79,21 +64,12 @@ fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
     let session = host.register();
     let value = [7; 450];
     for at in 0..2 {
-        let put = Operation::Put {
-            key: b"x",
-            value: &value,
-        };
-        host.apply(session, at, put);
+        host.apply(session, at, put_x(&value));
         host.cut_power(FullProbe::new(None));
     }
     host.apply(session, 2, Operation::Get { key: b"x" });
-    (0..20).for_each(|_| host.advance());
-    let files = host.disk.image();
-    assert!(
-        files
-            .iter()
-            .any(|(name, _)| name.as_str().starts_with("snap-"))
-    );
+    host.advance_times(20);
+    assert!(!host.disk.names("snap-").is_empty());
 }
 
 #[test]
@@ -119,7 +95,7 @@ fn restarts_of_an_idle_node_leak_no_files() {
     for left in &mut left {
         host.cut_power(FullProbe::new(None));
         host.boot();
-        (0..200).for_each(|_| host.advance());
+        host.advance_times(200);
         *left = host.disk.image().len();
     }
     assert_eq!(left[2], left[7], "{left:?}");
@@ -159,19 +135,8 @@ fn failed_removal_is_retried() {
 
 #[test]
 fn snapshot_transfer_resumes_after_a_restart() {
-    let mut host = Host::new(config(0, 3), FullProbe::new(None));
-    host.boot();
-    let hear = |host: &mut Host<FullProbe>, message| {
-        let cluster = host.config.peer_cluster();
-        let peer = (NodeId(1), Incarnation(1));
-        let bytes = message::encode(&mut Vec::new(), cluster, peer.0, peer.1, &message);
-        host.sent.clear();
-        let from = peer.0;
-        host.step(Input::Message {
-            from,
-            bytes: &bytes,
-        });
-    };
+    let mut host = Host::booted(config(0, 3), FullProbe::new(None));
+
     let below = Slot(50);
     let state = vec![7; 1000];
     let part = |at: usize, bytes: usize| Message::SnapshotPart {
@@ -182,23 +147,21 @@ fn snapshot_transfer_resumes_after_a_restart() {
         bytes: state[at..at + bytes].into(),
     };
     for at in [0, 300] {
-        hear(&mut host, part(at, 300));
-        (0..10).for_each(|_| host.advance());
+        deliver(&mut host, 1, &part(at, 300));
+        host.advance_times(10);
     }
     host.cut_power(FullProbe::new(None));
     host.boot();
-    (0..10).for_each(|_| host.advance());
+    host.advance_times(10);
     // A peer reports a higher commit index, so the node asks that peer for the rest.
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
+    let ballot = ballot(1, 0);
     let granted = Message::CanvassReply {
         ballot,
         granted: false,
         promised: ballot,
         chosen_below: below,
     };
-    hear(&mut host, granted);
+    host.sent.clear();
+    deliver(&mut host, 1, &granted);
     assert_eq!(host.sent, [Message::FetchSnapshot { below, at: 600 }]);
 }

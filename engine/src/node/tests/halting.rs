@@ -37,14 +37,9 @@ fn run_until_halt(
 
 /// Returns a node that has been sent two different chosen values for slot 0.
 fn node_with_conflicting_values<P: Probe + Clone>(probe: P) -> Host<P> {
-    let mut host = Host::new(config(1, 3), probe);
-    host.boot();
+    let mut host = Host::booted(config(1, 3), probe);
     for value in ["a", "a", "b"] {
-        let reply = Message::CatchUpReply {
-            from: Slot(0),
-            values: vec![Value::with_operation(value.as_bytes())],
-            chosen_below: Slot(1),
-        };
+        let reply = catch_up_reply(Slot(0), Value::with_operation(value.as_bytes()), Slot(1));
         assert_eq!(deliver(&mut host, 0, &reply), 0);
     }
     host

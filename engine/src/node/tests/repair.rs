@@ -5,13 +5,9 @@ use crate::io::Halt;
 
 #[test]
 fn node_reports_the_corruption_until_the_repair_ends() {
-    let mut host = Host::new(config(1, 3), FullProbe::new(None));
-    host.boot();
+    let mut host = Host::booted(config(1, 3), FullProbe::new(None));
     assert_eq!(host.node.repairs(), None);
-    let mut files = host.disk.image().into_iter().map(|(name, _)| name);
-    let log = files.find(|name| name.as_str().starts_with("log-"));
-    host.disk
-        .corrupt(log.expect("each boot creates a segment"), 100);
+    host.disk.corrupt(host.disk.names("log-")[0], 100);
     host.cut_power(FullProbe::new(None));
     host.boot();
     let header = Halt::LogDamaged {
@@ -19,19 +15,8 @@ fn node_reports_the_corruption_until_the_repair_ends() {
         sector: 0,
     };
     assert_eq!(host.node.repairs(), Some(header));
-    let ballot = Ballot {
-        round: 1,
-        node: NodeId(0),
-    };
-    let above = Message::Heartbeat {
-        ballot,
-        round: 1,
-        chosen_below: Slot(0),
-        reported_below: Slot(0),
-    };
+    let above = heartbeat(ballot(1, 0), Slot(0));
     deliver(&mut host, 0, &above);
-    for _ in 0..100 {
-        host.advance();
-    }
+    host.advance_times(100);
     assert_eq!(host.node.repairs(), None, "the repair has ended");
 }

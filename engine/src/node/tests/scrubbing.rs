@@ -20,23 +20,13 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
     for round in 0..16 {
         let session = host.register();
         for at in 0..30 {
-            let append = Operation::Append {
-                key: b"x",
-                suffix: b"1",
-            };
-            host.apply(session, at, append);
+            host.apply(session, at, append_to_x(b"1"));
             written += 1;
         }
         let prefix = ["log-", "snap-", "promise-a", "promise-b"][round % 4];
-        let files = host.disk.image().into_iter().map(|(name, _)| name);
-        let mut files = files.filter(|name| name.as_str().starts_with(prefix));
+        let files = host.disk.names(prefix);
         // Corrupt the oldest file first, and later the newest, which may be active or a spare.
-        let bad = if round < 8 {
-            files.next()
-        } else {
-            files.next_back()
-        };
-        let bad = bad.expect("a file of each kind exists");
+        let bad = files[if round < 8 { 0 } else { files.len() - 1 }];
         let read = |host: &Host<FullProbe>| {
             let files = host.disk.image();
             let file = files.into_iter().find(|(name, _)| *name == bad);
@@ -62,12 +52,7 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
         assert_ne!(byte(&host), corrupt_byte, "{bad}, round {round}");
         host.cut_power(FullProbe::new(None));
         let session = host.register();
-        let found = host.apply(session, 0, Operation::Get { key: b"x" });
-        let expected = vec![b'1'; written];
-        assert_eq!(
-            OperationResult::decode(&found),
-            Some(OperationResult::Value(Some(&expected)))
-        );
+        host.assert_x(session, 0, &vec![b'1'; written]);
     }
 }
 
@@ -75,34 +60,21 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
 fn assert_survives_segment_damage(damage: impl FnOnce(&mut FakeDisk, FileName)) {
     let mut host = host();
     let session = host.register();
-    let put = Operation::Put {
-        key: b"x",
-        value: b"1",
-    };
-    host.apply(session, 0, put);
-    let first_file = |host: &Host<FullProbe>, prefix| {
-        let files = host.disk.image().into_iter().map(|(name, _)| name);
-        let mut files = files.filter(|name| name.as_str().starts_with(prefix));
-        files.next()
-    };
-    let log = first_file(&host, "log-").expect("a segment exists");
+    host.apply(session, 0, put_x(b"1"));
+    let log = host.disk.names("log-")[0];
     damage(&mut host.disk, log);
     for _ in 0..3_000 {
-        if first_file(&host, "snap-").is_some() {
+        if !host.disk.names("snap-").is_empty() {
             break;
         }
         host.advance();
     }
-    assert!(first_file(&host, "snap-").is_some());
+    assert!(!host.disk.names("snap-").is_empty());
     // The snapshot has been renamed. Complete the directory fsync.
     host.advance();
     host.cut_power(FullProbe::new(None));
     let session = host.register();
-    let found = host.apply(session, 0, Operation::Get { key: b"x" });
-    assert_eq!(
-        OperationResult::decode(&found),
-        Some(OperationResult::Value(Some(b"1")))
-    );
+    host.assert_x(session, 0, b"1");
 }
 
 #[test]
@@ -126,17 +98,12 @@ fn boot_replaces_a_corrupt_snapshot() {
     for at in 0..90 {
         host.apply(session, at, Operation::Get { key: b"x" });
     }
-    let snapshots = |host: &Host<FullProbe>| {
-        let files = host.disk.image().into_iter().map(|(name, _)| name);
-        let files = files.filter(|name| name.as_str().starts_with("snap-"));
-        files.collect::<Vec<_>>()
-    };
-    let before = snapshots(&host);
+    let before = host.disk.names("snap-");
     host.disk.corrupt(before[1], 100);
     host.cut_power(FullProbe::new(None));
     host.boot();
-    (0..100).for_each(|_| host.advance());
-    let after = snapshots(&host);
+    host.advance_times(100);
+    let after = host.disk.names("snap-");
     assert_eq!((before.len(), after.len(), after[0]), (2, 2, before[0]));
     assert!(after[1] > before[1], "a snapshot is taken before it is due");
 }
@@ -149,10 +116,7 @@ fn corrupt_snapshot_without_a_replacement_fails_an_assertion() {
     for at in 0..60 {
         host.apply(session, at, Operation::Get { key: b"x" });
     }
-    let files = host.disk.image().into_iter().map(|(name, _)| name);
-    let mut files = files.filter(|name| name.as_str().starts_with("snap-"));
-    host.disk
-        .corrupt(files.next().expect("a snapshot exists"), 100);
+    host.disk.corrupt(host.disk.names("snap-")[0], 100);
     for _ in 0..3_000 {
         if host.node.store.as_ref().is_some_and(Store::needs_snapshot) {
             break;

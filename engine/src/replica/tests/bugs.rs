@@ -5,10 +5,7 @@ use crate::codec::command::BatchBuilder;
 use crate::ids::{Incarnation, Origin, Sequence, SessionId};
 
 /// A higher ballot in the same round as `BALLOT`.
-const RIVAL: Ballot = Ballot {
-    round: 1,
-    node: NodeId(2),
-};
+const RIVAL: Ballot = ballot(1, 2);
 
 const fn origin(node: u8, client: u64) -> Origin {
     Origin {
@@ -68,12 +65,7 @@ fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
         replica
             .commands
             .insert(RequestKey::of(id, client), client, Ballot::ZERO);
-        let request = Request::Apply {
-            session,
-            sequence,
-            answered_below: sequence,
-            operation: [].into(),
-        };
+        let request = write_request(session, sequence.0, &[]);
         replica.on_request(CLOCKS, ClientAddr(1), request, &mut fx);
         !fx.sends.is_empty()
     };
@@ -167,12 +159,7 @@ fn session_with_a_pending_command_is_not_idle() {
             }
         }
         if is_busy {
-            let request = Request::Apply {
-                session,
-                sequence: Sequence(1),
-                answered_below: Sequence(1),
-                operation: [].into(),
-            };
+            let request = write_request(session, 1, &[]);
             replica.on_request(CLOCKS, ClientAddr(1), request, &mut fx);
         }
         fx.replies.clear();

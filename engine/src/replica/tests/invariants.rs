@@ -1,7 +1,7 @@
 //! Tests that violate each invariant between the roles on purpose.
 
 use super::*;
-use crate::ids::{Sequence, SessionId};
+use crate::ids::SessionId;
 use crate::roles::proposer::{MAX_WINDOW_SPAN, QueuedCommand};
 
 const CHOSEN: Slot = Slot(0);
@@ -298,13 +298,7 @@ fn lagging_without_a_catch_up_request_fails_an_assertion() {
 #[should_panic(expected = "contract GoneSessionWasRegistered")]
 fn reporting_a_future_session_as_gone_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::UnknownSessionIsGone), Slot(0));
-    let (slot, index) = (Slot(5), 0);
-    let write = Request::Apply {
-        session: SessionId::at(CommandPosition { slot, index }),
-        sequence: Sequence(0),
-        answered_below: Sequence(0),
-        operation: [].into(),
-    };
+    let write = write_request(SessionId::at(first_in(Slot(5))), 0, &[]);
     replica.on_request(CLOCKS, ClientAddr(1), write, &mut fx);
 }
 

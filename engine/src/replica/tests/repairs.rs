@@ -9,11 +9,7 @@ fn value(slot: u64) -> Value {
 
 /// Returns a log with slots 0 to 5 accepted and 0 to 4 committed, minus the accept of slot `lost`.
 fn without(lost: u64) -> Recovered {
-    let vote = |slot| Record::Vote {
-        slot: Slot(slot),
-        ballot: BALLOT,
-        value: value(slot),
-    };
+    let vote = |slot| vote_record(Slot(slot), BALLOT, value(slot));
     let mut records: Vec<_> = (0..6).filter(|slot| *slot != lost).map(vote).collect();
     records.push(Record::ChosenBelow {
         slot: Slot(5),

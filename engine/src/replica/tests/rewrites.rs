@@ -32,11 +32,7 @@ fn eight_segments_of_superseded_accepts_trigger_a_rewrite_and_a_snapshot() {
         assert_eq!(fx.rewritten, None);
     }
     let ballot = accept_at_next_ballot(&mut replica, &mut fx);
-    let vote = |slot| Record::Vote {
-        slot: Slot(slot),
-        ballot,
-        value: Value::noop(),
-    };
+    let vote = |slot| vote_record(Slot(slot), ballot, Value::noop());
     assert_eq!(fx.records, [vote(1), vote(2)]);
     let Some(LogRewrite { from, last }) = fx.rewritten.take() else {
         panic!("the rewrite is not reported");
@@ -56,15 +52,6 @@ fn rewrite_with_superseded_accept() -> (Ballot, Vec<Record>) {
     fx.records.clear();
     replica.clean_log(&mut fx);
     (ballot, fx.records)
-}
-
-fn booted_from(promised: Ballot, records: Vec<Record>) -> (TestReplica, Effects) {
-    let recovered = Recovered {
-        promised,
-        records,
-        ..Recovered::default()
-    };
-    booted(None, recovered)
 }
 
 #[test]

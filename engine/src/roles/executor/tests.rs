@@ -8,6 +8,7 @@ use crate::ids::{ClientAddr, Incarnation, NodeId, Origin};
 use crate::key_value::{KeyValue, Operation, OperationResult};
 use crate::probe::FullProbe;
 use crate::rng::TimeoutRng;
+use crate::tests::{encoded, first_in};
 use crate::time::Span;
 
 const fn register(client: u64) -> Command<'static> {
@@ -19,6 +20,19 @@ const fn register(client: u64) -> Command<'static> {
             client: ClientAddr(client),
         },
     }
+}
+
+const fn write(session: SessionId, sequence: u64, answered: u64, operation: &[u8]) -> Command<'_> {
+    Command::Apply {
+        session,
+        sequence: Sequence(sequence),
+        answered_below: Sequence(answered),
+        operation,
+    }
+}
+
+const fn is_done(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Done { .. })
 }
 
 struct Fixture {
@@ -38,7 +52,7 @@ impl Fixture {
         let (slot, mut probe) = (Slot(self.slot), FullProbe::default());
         self.slot += 1;
         self.executor.begin_slot(slot, Mono(0), &mut probe);
-        let place = CommandPosition { slot, index: 0 };
+        let place = first_in(slot);
         let ended = self.executor.apply(place, command, &mut probe);
         self.executor.outcome(ended)
     }
@@ -62,19 +76,9 @@ impl Fixture {
         answered_below: u64,
         suffix: &[u8],
     ) -> Outcome {
-        let (sequence, answered_below) = (Sequence(sequence), Sequence(answered_below));
-        let mut operation = Vec::new();
-        Operation::Append {
-            key: b"line",
-            suffix,
-        }
-        .encode(&mut operation);
-        self.run(Command::Apply {
-            session,
-            sequence,
-            answered_below,
-            operation: &operation,
-        })
+        let key = b"line";
+        let operation = encoded(Operation::Append { key, suffix });
+        self.run(write(session, sequence, answered_below, &operation))
     }
 
     fn line(&self) -> Vec<u8> {
@@ -145,17 +149,11 @@ fn repeated_registration_returns_the_unused_session() {
         session,
         "a retry after a lost reply"
     );
-    assert!(matches!(
-        fixture.append(session, 0, 0, b"a"),
-        Outcome::Done { .. }
-    ));
+    assert!(is_done(&fixture.append(session, 0, 0, b"a")));
     let next = fixture.register_for(7);
     assert_ne!(next, session, "the first session is in use");
     assert_eq!(fixture.register_for(7), next);
-    assert!(matches!(
-        fixture.append(session, 1, 1, b"b"),
-        Outcome::Done { .. }
-    ));
+    assert!(is_done(&fixture.append(session, 1, 1, b"b")));
 }
 
 #[test]
@@ -168,7 +166,7 @@ fn skipping_a_slot_fails_an_assertion() {
 #[should_panic(expected = "contract CommandBelongsToCurrentSlot")]
 fn command_of_another_slot_fails_an_assertion() {
     Executor::new(KeyValue::new(), 1, 0).apply(
-        CommandPosition::default(),
+        first_in(Slot(0)),
         register(1),
         &mut FullProbe::default(),
     );
@@ -208,12 +206,7 @@ fn cached_reply_of_another_request_fails_an_assertion() {
 fn applied_result_of_another_request_fails_an_assertion() {
     let (mut fixture, session, mut probe) = two_done(Bug::SeqSkipCountsAsDup);
     let (slot, index) = (Slot(fixture.slot), 0);
-    let skipped = Command::Apply {
-        session,
-        sequence: Sequence(0),
-        answered_below: Sequence(0),
-        operation: b"c",
-    };
+    let skipped = write(session, 0, 0, b"c");
     fixture.executor.begin_slot(slot, Mono(0), &mut probe);
     let place = CommandPosition { slot, index };
     fixture.executor.apply(place, skipped, &mut probe);
@@ -232,7 +225,7 @@ fn opening_a_session_twice_fails_an_assertion() {
     executor.begin_slot(Slot(0), Mono(0), &mut FullProbe::default());
     for client in 0..2 {
         executor.apply(
-            CommandPosition::default(),
+            first_in(Slot(0)),
             register(client),
             &mut FullProbe::default(),
         );
@@ -247,20 +240,10 @@ fn executing_a_request_twice_fails_an_assertion() {
     let mut probe = FullProbe::new(Some(Bug::DedupAtProposeOnly));
     fixture.executor.begin_slot(Slot(1), Mono(0), &mut probe);
     for _ in 0..2 {
-        let command = Command::Apply {
-            session,
-            sequence: Sequence(0),
-            answered_below: Sequence(0),
-            operation: b"a",
-        };
-        fixture.executor.apply(
-            CommandPosition {
-                slot: Slot(1),
-                index: 0,
-            },
-            command,
-            &mut probe,
-        );
+        let command = write(session, 0, 0, b"a");
+        fixture
+            .executor
+            .apply(first_in(Slot(1)), command, &mut probe);
     }
 }
 
@@ -271,16 +254,8 @@ fn evicted_session_stays_closed_unless_the_bug_is_injected() {
         let (session, other) = (fixture.register(), fixture.register());
         assert!(!fixture.executor.has_session(session) && fixture.executor.has_session(other));
         fixture.executor.begin_slot(Slot(2), Mono(0), &mut probe);
-        let place = CommandPosition {
-            slot: Slot(2),
-            index: 0,
-        };
-        let again = Command::Apply {
-            session,
-            sequence: Sequence(0),
-            answered_below: Sequence(0),
-            operation: b"a",
-        };
+        let place = first_in(Slot(2));
+        let again = write(session, 0, 0, b"a");
         let ended = fixture.executor.apply(place, again, &mut probe);
         assert_eq!(ended == CommandOutcome::Gone, closed);
     }
@@ -291,18 +266,12 @@ fn full_session_continues_once_replies_are_acknowledged() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
     for sequence in 0..MAX_CACHED_REPLIES.get() as u64 {
-        assert!(matches!(
-            fixture.append(session, sequence, 0, b"a"),
-            Outcome::Done { .. }
-        ));
+        assert!(is_done(&fixture.append(session, sequence, 0, b"a")));
     }
     let next = MAX_CACHED_REPLIES.get() as u64;
     assert_eq!(fixture.append(session, next, 0, b"b"), Outcome::SessionGone);
     // The same request again, now acknowledging all earlier replies.
-    assert!(matches!(
-        fixture.append(session, next, next, b"b"),
-        Outcome::Done { .. }
-    ));
+    assert!(is_done(&fixture.append(session, next, next, b"b")));
     assert!(fixture.line().ends_with(b"ab"));
 }
 
@@ -312,18 +281,12 @@ fn cached_results_are_bounded_in_bytes() {
     let session = fixture.register();
     let half = vec![b'a'; MAX_CACHED_BYTES.get() / 2];
     fixture.append(session, 0, 0, &half);
-    let mut operation = Vec::new();
-    Operation::Get { key: b"line" }.encode(&mut operation);
+    let operation = encoded(Operation::Get { key: b"line" });
     let mut get = |sequence, answered_below| {
-        fixture.run(Command::Apply {
-            session,
-            sequence: Sequence(sequence),
-            answered_below: Sequence(answered_below),
-            operation: &operation,
-        })
+        fixture.run(write(session, sequence, answered_below, &operation))
     };
-    let done = |outcome| matches!(outcome, Outcome::Done { .. });
-    let outcomes = [get(1, 0), get(2, 0), get(3, 0), get(3, 2)].map(done);
+
+    let outcomes = [get(1, 0), get(2, 0), get(3, 0), get(3, 2)].map(|it| is_done(&it));
     assert_eq!(outcomes, [true, true, false, true]);
 }
 
@@ -391,10 +354,7 @@ fn sessions_are_saved_in_order_of_their_ids() {
 #[test]
 #[should_panic(expected = "contract SessionsNeedRegistration")]
 fn session_without_a_registration_fails_an_assertion() {
-    let place = CommandPosition {
-        slot: Slot(0),
-        index: 0,
-    };
+    let place = first_in(Slot(0));
     let mut fixture = Fixture::new(1);
     let id = SessionId::at(place);
     fixture
@@ -409,11 +369,7 @@ fn evicting_a_recently_used_session_fails_an_assertion() {
     let mut probe = FullProbe::new(Some(Bug::EvictionOrderNondeterministic));
     for slot in (0..20).map(Slot) {
         executor.begin_slot(slot, Mono(0), &mut probe);
-        executor.apply(
-            CommandPosition { slot, index: 0 },
-            register(slot.0),
-            &mut probe,
-        );
+        executor.apply(first_in(slot), register(slot.0), &mut probe);
     }
 }
 
@@ -443,14 +399,8 @@ fn frozen_state_is_unaffected_by_later_commands() {
     let put = |fixture: &mut Fixture, number: u64| {
         let (key, value) = ((number % 300).to_le_bytes(), number.to_le_bytes());
         let (key, value) = (&key[..], &value[..]);
-        let mut operation = Vec::new();
-        Operation::Put { key, value }.encode(&mut operation);
-        fixture.run(Command::Apply {
-            session,
-            sequence: Sequence(number),
-            answered_below: Sequence(number),
-            operation: &operation,
-        })
+        let operation = encoded(Operation::Put { key, value });
+        fixture.run(write(session, number, number, &operation))
     };
     for number in 0..300 {
         put(&mut fixture, number);

@@ -7,17 +7,21 @@ use crate::ids::{Ballot, ClientAddr, ClusterId, Sequence, Slot};
 use crate::message::{RequestId, Vote};
 use crate::probe::FullProbe;
 use crate::quorum::Quorum;
+use crate::tests::ballot;
 
-const BALLOT: Ballot = Ballot {
-    round: 3,
-    node: NodeId(0),
-};
+const BALLOT: Ballot = ballot(3, 0);
 
 fn proposer() -> Proposer {
     let mut config = Config::new(ClusterId(1), NodeId(0), 3);
     config.window = 2;
     config.batch_count = 2;
     Proposer::new(&config, Incarnation(1))
+}
+
+fn leader() -> Proposer {
+    let mut proposer = proposer();
+    proposer.lead_without_phase1(BALLOT, Slot(0));
+    proposer
 }
 
 fn three() -> Quorum {
@@ -27,10 +31,7 @@ fn three() -> Quorum {
 fn vote(slot: u64, round: u64, text: &str) -> Vote {
     Vote {
         slot: Slot(slot),
-        ballot: Ballot {
-            round,
-            node: NodeId(1),
-        },
+        ballot: ballot(round, 1),
         value: Value(text.as_bytes().into()),
         chosen: false,
     }
@@ -50,30 +51,16 @@ fn phase_1_takes_the_highest_accept_and_fills_gaps() {
     let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let mut hear = |node, from, votes, next| {
-        proposer.on_promise(
-            Mono(0),
-            NodeId(node),
-            BALLOT,
-            PromisePage {
-                from: Slot(from),
-                votes,
-                next,
-            },
-            &three(),
-            &mut probe,
-        )
+        let from = Slot(from);
+        let page = PromisePage { from, votes, next };
+        proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe)
     };
     let first = hear(1, 0, vec![vote(0, 2, "old"), vote(2, 1, "x")], None);
     let again = hear(1, 0, vec![], None);
     let page = hear(2, 0, vec![vote(0, 1, "older")], Some(Slot(2)));
-    assert_eq!(
-        (first, again, page),
-        (
-            PromiseProgress::Nothing,
-            PromiseProgress::Nothing,
-            PromiseProgress::More
-        )
-    );
+    assert_eq!(first, PromiseProgress::Nothing);
+    assert_eq!(again, PromiseProgress::Nothing);
+    assert_eq!(page, PromiseProgress::More);
     let last = hear(2, 2, vec![vote(2, 2, "y")], None);
     assert_eq!(last, PromiseProgress::Complete);
     let plan: Vec<_> = proposer
@@ -87,8 +74,7 @@ fn phase_1_takes_the_highest_accept_and_fills_gaps() {
 
 #[test]
 fn unacknowledged_accepts_back_off() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     let usual = proposer.resend.0;
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut sent = Vec::new();
@@ -253,8 +239,7 @@ fn batch_is_due_when_full_or_after_its_delay() {
 
 #[test]
 fn overtaken_proposal_is_retransmitted_early() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut now = Mono(0);
     for _ in 0..5 {
@@ -271,8 +256,7 @@ fn overtaken_proposal_is_retransmitted_early() {
 
 #[test]
 fn proposal_that_a_retransmission_overtakes_is_retransmitted_early() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     proposer.start(Slot(1), Value::noop(), Mono(1), &mut probe);
     let mut now = Mono(0);
@@ -335,8 +319,7 @@ fn whole_window_is_retransmitted_soon_after_a_short_outage() {
 
 #[test]
 fn window_and_batch_size_bound_the_commands_in_flight() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     for nonce in 0..7 {
         proposer
             .enqueue(register(nonce))
@@ -354,8 +337,7 @@ fn window_and_batch_size_bound_the_commands_in_flight() {
 
 #[test]
 fn leader_runs_a_bounded_distance_ahead_of_a_lost_accept() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     proposer.enqueue(register(0)).expect("the queue has room");
     for (chosen, has_room) in [(MAX_WINDOW_SPAN - 2, true), (MAX_WINDOW_SPAN - 1, false)] {
@@ -385,12 +367,17 @@ fn leading_without_a_quorum_of_promises_fails_an_assertion() {
 /// Returns a proposer with `bug` injected, to which two peers have reported a lower and then a
 /// higher accept in slot 0.
 fn recovered(bug: Bug) -> (Proposer, FullProbe) {
+    reported(bug, 0, [1, 2])
+}
+
+/// Like [`recovered`], for accepts in `slot` at ballots of these rounds.
+fn reported(bug: Bug, slot: u64, rounds: [u64; 2]) -> (Proposer, FullProbe) {
     let (mut proposer, mut probe) = (proposer(), FullProbe::new(Some(bug)));
     proposer.start_phase1(BALLOT, Slot(0), Mono(0));
-    for (node, round) in [(1, 1), (2, 2)] {
+    for (node, round) in (1..).zip(rounds) {
         let page = PromisePage {
             from: Slot(0),
-            votes: vec![vote(0, round, "x")],
+            votes: vec![vote(slot, round, "x")],
             next: None,
         };
         proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe);
@@ -435,8 +422,7 @@ fn proposing_as_a_follower_fails_an_assertion() {
 #[test]
 #[should_panic(expected = "contract NextSlotIsFree")]
 fn next_slot_that_is_in_flight_fails_an_assertion() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     if let Phase::Leading(lead) = &mut proposer.phase {
         lead.next = Slot(0);
@@ -447,8 +433,7 @@ fn next_slot_that_is_in_flight_fails_an_assertion() {
 #[test]
 #[should_panic(expected = "contract OneValuePerBallotAndSlot")]
 fn two_proposals_in_a_slot_fails_an_assertion() {
-    let mut proposer = proposer();
-    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let mut proposer = leader();
     for _ in 0..2 {
         proposer.start(Slot(0), Value::noop(), Mono(0), &mut FullProbe::default());
     }
@@ -474,16 +459,7 @@ fn a_command_that_does_not_fit_is_in_the_next_batch() {
 #[test]
 #[should_panic(expected = "contract EverySlotIsProposed")]
 fn leaving_a_gap_after_phase_1_fails_an_assertion() {
-    let (mut proposer, mut probe) = (proposer(), FullProbe::new(Some(Bug::TakeoverLeavesHoles)));
-    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
-    for node in 1..3 {
-        let page = PromisePage {
-            from: Slot(0),
-            votes: vec![vote(1, 1, "x")],
-            next: None,
-        };
-        proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe);
-    }
+    let (mut proposer, mut probe) = reported(Bug::TakeoverLeavesHoles, 1, [1, 1]);
     proposer.finish_phase1(Slot(0), &three(), &mut probe);
 }
 
