@@ -217,6 +217,11 @@ fn any_frame() -> impl Strategy<Value = Bytes> {
     ]
 }
 
+fn encode_message(from: Header, message: &Message) -> Bytes {
+    let buffer = &mut Vec::new();
+    message::encode(buffer, from.cluster, from.sender, from.incarnation, message)
+}
+
 /// Returns whether the bytes decode as a message, a request or a reply.
 fn decodes(bytes: &[u8]) -> bool {
     message::decode(bytes).is_ok()
@@ -238,13 +243,7 @@ proptest! {
             sender: NodeId(sender),
             incarnation: Incarnation(incarnation),
         };
-        let bytes = message::encode(
-            &mut Vec::new(),
-            header.cluster,
-            header.sender,
-            header.incarnation,
-            &message,
-        );
+        let bytes = encode_message(header, &message);
         prop_assert!(kinds().contains(&message::kind(&message)));
         prop_assert_eq!(message::decode(&bytes), Ok((header, message)));
     }
@@ -355,13 +354,7 @@ proptest! {
         let header = Header { class, ..HEADER };
         let bytes = frame::seal(&mut Vec::new(), header, kind, |out| out.extend_from_slice(&body));
         if let Ok((_, message)) = message::decode(&bytes) {
-            let again = message::encode(
-                &mut Vec::new(),
-                ClusterId(1),
-                NodeId(1),
-                Incarnation(1),
-                &message,
-            );
+            let again = encode_message(HEADER, &message);
             prop_assert_eq!(again, bytes, "the encoding must be canonical");
         } else {
             let _ = (request::decode_request(&bytes), request::decode_reply(&bytes));

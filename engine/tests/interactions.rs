@@ -39,6 +39,7 @@ use synod_engine::control::Control;
 use synod_engine::drift::DriftBound;
 use synod_engine::effects::{Destination, Effects};
 use synod_engine::event::Event;
+use synod_engine::fact::Fact;
 use synod_engine::ids::{
     Ballot, ClientAddr, ClusterId, CommandPosition, Incarnation, Lsn, NodeId, Sequence, SessionId,
     Slot,
@@ -54,7 +55,7 @@ use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
 use synod_engine::snapshot::Snapshot;
 use synod_engine::state_machine::StateMachine;
-use synod_engine::time::{Mono, Now, Span, Wall};
+use synod_engine::time::{Now, Span};
 use synod_port::files::Bytes;
 
 /// A state machine that concatenates all operations.
@@ -107,8 +108,9 @@ struct Host {
     synced: usize,
 }
 
+#[derive(Default)]
 struct TestCluster {
-    now: Mono,
+    now: Now,
     hosts: Vec<Host>,
     operations: operations::Operations,
     wire: VecDeque<(NodeId, NodeId, Frame)>,
@@ -116,23 +118,6 @@ struct TestCluster {
 }
 
 impl TestCluster {
-    fn new() -> Self {
-        Self {
-            now: Mono(0),
-            hosts: Vec::new(),
-            operations: operations::Operations::default(),
-            wire: VecDeque::new(),
-            out: String::new(),
-        }
-    }
-
-    fn now(&self) -> Now {
-        Now {
-            mono: self.now,
-            wall: Wall(0),
-        }
-    }
-
     fn run(&mut self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words[..] {
@@ -158,7 +143,8 @@ impl TestCluster {
             ["raise", node] => self.operate(node, Replica::raise_version),
             ["members", ref nodes @ ..] => nodes.iter().for_each(|node| self.show_members(node)),
             ["wait", ms] => {
-                self.now = self.now + Span::from_millis(ms.parse().expect("milliseconds"));
+                self.now.mono =
+                    self.now.mono + Span::from_millis(ms.parse().expect("milliseconds"));
                 for node in 0..self.hosts.len() {
                     self.step(node, |replica, now, fx| {
                         if replica
@@ -172,11 +158,7 @@ impl TestCluster {
             }
             ["sync", ref nodes @ ..] => nodes.iter().for_each(|node| self.sync(index(node))),
             ["deliver"] => {
-                for _ in 0..self.wire.len() {
-                    let (from, to, message) = self
-                        .wire
-                        .pop_front()
-                        .expect("the queue has a message for each iteration");
+                for (from, to, message) in std::mem::take(&mut self.wire) {
                     self.deliver(from, to, message);
                 }
             }
@@ -204,8 +186,7 @@ impl TestCluster {
                 durable.lost = Some(Halt::LogDamaged { segment, sector });
             }
             ["boot", node] => {
-                let now = self.now();
-                self.hosts[index(node)].boot(now);
+                self.hosts[index(node)].boot(self.now);
                 self.step(index(node), |_, _, _| {});
             }
             ["register", node, nonce] => {
@@ -281,7 +262,7 @@ impl TestCluster {
                 }
             }
             let mut host = Host::new(config, options);
-            host.boot(self.now());
+            host.boot(self.now);
             self.hosts.push(host);
         }
     }
@@ -315,7 +296,7 @@ impl TestCluster {
         let earlier = self.hosts.get(node).map(|old| old.durable.incarnation);
         let earlier = earlier.unwrap_or_default().max(Incarnation::NEW_MEMBER);
         host.durable.incarnation = Incarnation(earlier.0 + (1 << 32));
-        host.boot(self.now());
+        host.boot(self.now);
         match self.hosts.get_mut(node) {
             Some(old) => *old = host,
             None => self.hosts.push(host),
@@ -423,37 +404,24 @@ impl TestCluster {
         node: usize,
         act: impl FnOnce(&mut Replica<Concat, FullProbe>, Now, &mut Effects),
     ) {
-        let now = self.now();
         let host = &mut self.hosts[node];
         let me = host.config.node;
         let Some(replica) = &mut host.replica else {
             return;
         };
-        act(replica, now, &mut host.fx);
+        act(replica, self.now, &mut host.fx);
         for fact in replica.probe_mut().drain() {
-            if let synod_engine::fact::Fact::Led(ballot) = fact {
-                writeln!(self.out, "  {me} leads at {ballot}")
-                    .expect("writing to a string cannot fail");
-            }
-            if let synod_engine::fact::Fact::SteppedDown(ballot) = fact {
-                writeln!(self.out, "  {me} steps down from {ballot}")
-                    .expect("writing to a string cannot fail");
-            }
-            if let synod_engine::fact::Fact::Applied { slot, .. } = fact {
-                writeln!(self.out, "  {me} applies {slot}")
-                    .expect("writing to a string cannot fail");
-            }
-            if let synod_engine::fact::Fact::Installed { below, .. } = fact {
-                writeln!(self.out, "  {me} installs a snapshot below {below}")
-                    .expect("writing to a string cannot fail");
-            }
-            if let synod_engine::fact::Fact::Repaired { below, .. } = fact {
-                writeln!(
-                    self.out,
-                    "  {me} completes its repair, chosen below {below}"
-                )
-                .expect("writing to a string cannot fail");
-            }
+            let news = match fact {
+                Fact::Led(ballot) => format!("leads at {ballot}"),
+                Fact::SteppedDown(ballot) => format!("steps down from {ballot}"),
+                Fact::Applied { slot, .. } => format!("applies {slot}"),
+                Fact::Installed { below, .. } => format!("installs a snapshot below {below}"),
+                Fact::Repaired { below, .. } => {
+                    format!("completes its repair, chosen below {below}")
+                }
+                _ => continue,
+            };
+            self.out += &format!("  {me} {news}\n");
         }
         for event in replica.probe_mut().take_events() {
             self.out += &format!("  {me} {}\n", show_event(&event));
@@ -464,9 +432,7 @@ impl TestCluster {
             return;
         };
         host.saving = host.fx.snapshot.take().or(host.saving.take());
-        for record in host.fx.records.drain(..) {
-            host.written.push(record);
-        }
+        host.written.append(&mut host.fx.records);
         host.promised = host.fx.promise.take().or(host.promised);
         let peers = replica.peers();
         let messages = host
@@ -722,7 +688,7 @@ fn transcripts() {
     assert!(!files.is_empty(), "no transcripts in {}", folder.display());
     for file in files {
         let old = std::fs::read_to_string(&file).expect("a readable transcript");
-        let mut cluster = TestCluster::new();
+        let mut cluster = TestCluster::default();
         for line in old.lines().filter(|line| !line.starts_with("  ")) {
             writeln!(cluster.out, "{line}").expect("writing to a string cannot fail");
             if !line.is_empty() && !line.starts_with('#') {

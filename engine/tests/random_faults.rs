@@ -22,7 +22,7 @@ use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
 use synod_engine::snapshot::Snapshot;
 use synod_engine::state_machine::StateMachine;
-use synod_engine::time::{Mono, Now, Span, Wall};
+use synod_engine::time::{Now, Span};
 
 #[derive(Clone, Default)]
 struct Sum(u64);
@@ -67,9 +67,10 @@ struct Client {
     sent: Vec<Request>,
 }
 
+#[derive(Default)]
 struct FaultyCluster {
     rng_state: u64,
-    now: Mono,
+    now: Now,
     configs: Vec<Config>,
     replicas: Vec<Option<Replica<Sum, FullProbe>>>,
     durable: Vec<Recovered>,
@@ -105,7 +106,6 @@ impl FaultyCluster {
         let count = usize::from(nodes);
         let mut cluster = Self {
             rng_state: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
-            now: Mono(0),
             configs,
             replicas: (0..count).map(|_| None).collect(),
             durable: vec![Recovered::default(); count],
@@ -113,17 +113,8 @@ impl FaultyCluster {
             synced: vec![0; count],
             promising: vec![None; count],
             saving: vec![None; count],
-            installed: 0,
-            wire: Vec::new(),
-            applied: BTreeMap::new(),
-            executed: BTreeMap::new(),
-            sums: BTreeMap::new(),
-            client: Client::default(),
-            answered: 0,
-            read: 0,
-            leaders: 0,
-            healed: false,
             bug,
+            ..Self::default()
         };
         (0..count).for_each(|node| cluster.boot(node));
         cluster
@@ -145,10 +136,6 @@ impl FaultyCluster {
         let mut fx = Effects::default();
         let mut entropy = [0; 32];
         entropy[..8].copy_from_slice(&self.rng_state.to_le_bytes());
-        let now = Now {
-            mono: self.now,
-            wall: Wall(0),
-        };
         let probe = FullProbe::new(self.bug);
         self.replicas[node] = Some(Replica::new(
             self.configs[node].clone(),
@@ -156,7 +143,7 @@ impl FaultyCluster {
             self.durable[node].clone(),
             Sum::default(),
             probe,
-            now,
+            self.now,
             &mut fx,
         ));
         self.effects(node, fx);
@@ -167,15 +154,11 @@ impl FaultyCluster {
         node: usize,
         act: impl FnOnce(&mut Replica<Sum, FullProbe>, Now, &mut Effects),
     ) {
-        let now = Now {
-            mono: self.now,
-            wall: Wall(0),
-        };
         let mut fx = Effects::default();
         let Some(replica) = &mut self.replicas[node] else {
             return;
         };
-        act(replica, now, &mut fx);
+        act(replica, self.now, &mut fx);
         self.effects(node, fx);
     }
 
@@ -380,7 +363,7 @@ impl FaultyCluster {
                 self.sync(node);
             }
             44..52 => {
-                self.now = self.now + Span::from_millis(1 + self.draw(12) as u64);
+                self.now.mono = self.now.mono + Span::from_millis(1 + self.draw(12) as u64);
                 for node in 0..nodes {
                     self.step(node, |replica, now, fx| {
                         if replica

@@ -10,7 +10,7 @@ use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
 use synod_engine::time::Now;
 
-use crate::harness::{ballot, config, lone_follower};
+use crate::harness::{ballot, config, lone_follower, proposal};
 
 /// A slot further from the start of a promise page than message validation allows.
 const FAR: Slot = Slot(3 << 20);
@@ -18,12 +18,7 @@ const FAR: Slot = Slot(3 << 20);
 #[test]
 fn lagging_acceptor_and_lagging_candidate_elect_a_leader() {
     let mut cluster = lone_follower();
-    let accept = Message::Accept {
-        ballot: ballot(1, 0),
-        slot: FAR,
-        value: Value::noop(),
-        chosen_below: FAR,
-    };
+    let accept = proposal(FAR, Value::noop(), FAR);
     let replies = cluster.inject(0, 1, &accept);
     // Only node 2 can win: the pre-votes of node 1 are lost.
     cluster.drops = |from, _, message| from.0 == 1 && matches!(message, Message::Canvass { .. });

@@ -8,7 +8,7 @@ use synod_engine::message::{Outcome, Request};
 use synod_engine::notification::Notification;
 use synod_engine::options::Options;
 
-use crate::harness::{Cluster, config, write};
+use crate::harness::{Cluster, config, config_of, write};
 
 const KIB: usize = 1024;
 
@@ -43,12 +43,8 @@ fn assert_values(cluster: &mut Cluster, writes: u64, keys: u64) {
 #[test]
 fn disk_pressure_compacts_the_log_without_scheduled_snapshots() {
     for nodes in [1, 2, 3] {
-        let config = |node| Config {
-            nodes,
-            ..config(node)
-        };
         // The capacity is twice the 40 KiB state, plus a margin.
-        let (mut cluster, session) = with_capacity(config, 128 * KIB);
+        let (mut cluster, session) = with_capacity(config_of(nodes), 128 * KIB);
         for sequence in 0..600 {
             assert!(put(&mut cluster, session, sequence, 40), "{sequence}");
         }
@@ -145,13 +141,7 @@ fn named_refusals(cluster: &Cluster) -> usize {
 /// Fills disks of these sizes with new keys. Returns the number of keys that were acknowledged.
 fn filled(capacities: &[usize]) -> (Cluster, u64) {
     let nodes = capacities.len() as u8;
-    let (mut cluster, session) = with_capacity(
-        |node| Config {
-            nodes,
-            ..config(node)
-        },
-        PLENTY,
-    );
+    let (mut cluster, session) = with_capacity(config_of(nodes), PLENTY);
     for (machine, capacity) in cluster.machines.iter_mut().zip(capacities) {
         machine.directory.capacity = Some(*capacity);
     }

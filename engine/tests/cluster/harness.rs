@@ -4,8 +4,11 @@ use std::collections::VecDeque;
 
 use synod_engine::codec::request::{decode_reply, encode_request};
 use synod_engine::codec::{control, message};
+use synod_engine::command::Value;
 use synod_engine::config::Config;
-use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
+use synod_engine::ids::{
+    Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId, Slot,
+};
 use synod_engine::io::{Halt, Input, Output, Outputs};
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::membership::{
@@ -17,7 +20,7 @@ use synod_engine::notification::{Notification, Notifying};
 use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
 use synod_engine::status::HaltCause;
-use synod_engine::time::{Mono, Now, Span, Wall};
+use synod_engine::time::{Now, Span};
 use synod_port::files::{Bytes, DiskOp};
 
 use crate::directory::Directory;
@@ -72,7 +75,7 @@ pub struct Cluster {
     pub frames: Vec<Bytes>,
     /// The most bytes of values that a node has applied in one step.
     pub most_applied_in_a_step: u64,
-    now: Mono,
+    now: Now,
     /// Outputs that are not executed yet, each with the index of its machine.
     pending: VecDeque<(usize, Output)>,
     replies: Vec<Outcome>,
@@ -102,7 +105,7 @@ impl Cluster {
             drops: |_, _, _| false,
             frames: Vec::new(),
             most_applied_in_a_step: 0,
-            now: Mono(0),
+            now: Now::default(),
             pending: VecDeque::new(),
             replies: Vec::new(),
         };
@@ -116,7 +119,7 @@ impl Cluster {
         let machine = &mut self.machines[index];
         let config = machine.config.clone();
         let mut entropy = [config.node.0 + 1; 32];
-        entropy[..8].copy_from_slice(&self.now.0.to_le_bytes());
+        entropy[..8].copy_from_slice(&self.now.mono.0.to_le_bytes());
         let (options, probe) = (machine.options.clone(), FullProbe::new(None));
         let node = Node::with_options(config, options, KeyValue::new(), probe);
         machine.node = Some(node.expect("the settings are valid"));
@@ -175,12 +178,8 @@ impl Cluster {
     ) -> Result<(), ChangeError> {
         for _ in 0..500 {
             for index in 0..self.machines.len() {
-                let (mono, wall, mut outputs) = (self.now, Wall(0), Outputs::new());
-                let node = self.machines[index].node.as_mut();
-                let result = node.map(|node| command(node, Now { mono, wall }, &mut outputs));
-                self.pending
-                    .extend(outputs.into_iter().map(|output| (index, output)));
-                match result {
+                let is_running = self.machines[index].node.is_some();
+                match is_running.then(|| self.operate(index, &command)) {
                     Some(Ok(ChangeProgress::Complete)) => return Ok(()),
                     None
                     | Some(Ok(_) | Err(ChangeError::NotLeader { .. } | ChangeError::NotReady)) => {}
@@ -198,13 +197,9 @@ impl Cluster {
         index: usize,
         call: impl FnOnce(&mut Node<KeyValue, FullProbe>, Now, &mut Outputs) -> T,
     ) -> T {
-        let (mono, wall, mut outputs) = (self.now, Wall(0), Outputs::new());
+        let mut outputs = Outputs::new();
         let node = self.machines[index].node.as_mut();
-        let result = call(
-            node.expect("the node is running"),
-            Now { mono, wall },
-            &mut outputs,
-        );
+        let result = call(node.expect("the node is running"), self.now, &mut outputs);
         self.pending
             .extend(outputs.into_iter().map(|output| (index, output)));
         result
@@ -218,16 +213,12 @@ impl Cluster {
 
     /// Passes one input to the node, unless the node is down.
     pub fn step(&mut self, index: usize, input: Input<'_>) {
-        let now = Now {
-            mono: self.now,
-            wall: Wall(0),
-        };
         let mut outputs = Outputs::new();
         let machine = &mut self.machines[index];
         if let Some(node) = &mut machine.node {
             let record = |notification| machine.notifications.push(notification);
             let applied = node.bytes_applied();
-            node.step(now, input, &mut Notifying::new(&mut outputs, record));
+            node.step(self.now, input, &mut Notifying::new(&mut outputs, record));
             let applied = node.bytes_applied() - applied;
             self.most_applied_in_a_step = self.most_applied_in_a_step.max(applied);
             node.probe_mut().drain().for_each(drop);
@@ -238,7 +229,7 @@ impl Cluster {
 
     /// Runs the cluster for `millis` of virtual time.
     pub fn run(&mut self, millis: u64) {
-        let end = self.now + Span::from_millis(millis);
+        let end = self.now.mono + Span::from_millis(millis);
         loop {
             while let Some((index, output)) = self.pending.pop_front() {
                 self.execute(index, output);
@@ -247,10 +238,10 @@ impl Cluster {
             let deadlines = deadlines
                 .filter_map(|(index, machine)| Some((machine.node.as_ref()?.deadline()?, index)));
             let Some((deadline, index)) = deadlines.min().filter(|(at, _)| *at <= end) else {
-                self.now = end;
+                self.now.mono = end;
                 return;
             };
-            self.now = self.now.max(deadline);
+            self.now.mono = self.now.mono.max(deadline);
             self.step(index, Input::Deadline);
         }
     }
@@ -267,13 +258,7 @@ impl Cluster {
                         .expect("nodes send valid frames"),
                 };
                 if !is_dropped {
-                    self.step(
-                        to.0.into(),
-                        Input::Message {
-                            from,
-                            bytes: &bytes,
-                        },
-                    );
+                    self.deliver(from, to.0.into(), &bytes);
                 }
                 self.frames.push(bytes);
             }
@@ -301,18 +286,16 @@ impl Cluster {
         }
     }
 
+    fn deliver(&mut self, from: NodeId, to: usize, bytes: &[u8]) {
+        self.step(to, Input::Message { from, bytes });
+    }
+
     /// Delivers a message as if peer `from` had sent it, and returns the immediate responses.
     pub fn inject(&mut self, from: u8, to: usize, message: &Message) -> Vec<Message> {
         let (from, cluster) = (NodeId(from), self.machines[to].config.peer_cluster());
         let bytes = message::encode(&mut Vec::new(), cluster, from, Incarnation(1), message);
         let before = self.frames.len();
-        self.step(
-            to,
-            Input::Message {
-                from,
-                bytes: &bytes,
-            },
-        );
+        self.deliver(from, to, &bytes);
         self.run(0);
         let frames = self.frames[before..].iter();
         frames
@@ -393,8 +376,25 @@ impl Cluster {
 
     /// Returns the corruption that the node is repairing, if any.
     pub fn pending_repair(&self, index: usize) -> Option<Halt> {
-        let node = self.machines[index].node.as_ref();
-        node.expect("the node is running").repairs()
+        self.node(index).repairs()
+    }
+}
+
+/// Like [`config`], for a cluster of `nodes`.
+pub fn config_of(nodes: u8) -> impl Fn(u8) -> Config {
+    move |node| Config {
+        nodes,
+        ..config(node)
+    }
+}
+
+/// Returns node 0's proposal at its first ballot.
+pub const fn proposal(slot: Slot, value: Value, chosen_below: Slot) -> Message {
+    Message::Accept {
+        ballot: ballot(1, 0),
+        slot,
+        value,
+        chosen_below,
     }
 }
 

@@ -1,6 +1,5 @@
 //! Membership changes and rolling upgrades of whole nodes.
 
-use synod_engine::config::Config;
 use synod_engine::ids::{ClusterId, NodeId, NodeSet, SessionId};
 use synod_engine::io::{Halt, Input};
 use synod_engine::key_value::KeyValue;
@@ -9,7 +8,7 @@ use synod_engine::offline::{OfflineError, form_new_cluster};
 use synod_engine::options::Options;
 
 use crate::directory::Directory;
-use crate::harness::{Cluster, config};
+use crate::harness::{Cluster, config, config_of};
 
 /// Returns a cluster of three in which the key `k` holds `a`.
 fn cluster_with_a_write() -> (Cluster, SessionId) {
@@ -211,11 +210,7 @@ fn member_that_missed_its_removal_is_told_when_it_returns() {
 
 #[test]
 fn two_founders_that_have_grown_repair_a_corrupt_log() {
-    let pair = |node| Config {
-        nodes: 2,
-        ..config(node)
-    };
-    let mut cluster = Cluster::format(pair);
+    let mut cluster = Cluster::format(config_of(2));
     let session = cluster.register();
     let third = cluster.format_new_member(2);
     let grown = MembershipChange::new(0, [founder(0), founder(1), third]);

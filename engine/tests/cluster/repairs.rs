@@ -3,7 +3,7 @@
 use synod_engine::config::Config;
 use synod_engine::io::{Halt, Input};
 
-use crate::harness::{Cluster, config};
+use crate::harness::{Cluster, config, config_of};
 
 const WRITES: u8 = 40;
 
@@ -115,11 +115,7 @@ fn old_log_is_not_trusted_after_a_completed_repair() {
 #[test]
 fn single_node_halts_on_read_errors_and_restarts_once_they_clear() {
     for files in ["log-", "snap-"] {
-        let lone = |node| Config {
-            nodes: 1,
-            ..config(node)
-        };
-        let mut cluster = stopped(lone, true);
+        let mut cluster = stopped(config_of(1), true);
         cluster.machines[0].directory.unreadable = Some(files);
         cluster.start(0);
         cluster.run(10_000);

@@ -5,21 +5,14 @@ use synod_engine::codec::command::BatchBuilder;
 use synod_engine::command::Value;
 use synod_engine::ids::{ClientAddr, Incarnation, NodeId, Origin, Slot};
 use synod_engine::io::Halt;
-use synod_engine::message::Message;
 
-use crate::harness::{Cluster, ballot, lone_follower};
+use crate::harness::{Cluster, lone_follower, proposal};
 
 /// Node 1 accepts `value` in slot 0 and learns that it is chosen.
 fn commit(value: Value) -> Cluster {
     let mut cluster = lone_follower();
     for (slot, value) in [(Slot(0), value), (Slot(1), Value::noop())] {
-        let accept = Message::Accept {
-            ballot: ballot(1, 0),
-            slot,
-            value,
-            chosen_below: slot,
-        };
-        cluster.inject(0, 1, &accept);
+        cluster.inject(0, 1, &proposal(slot, value, slot));
     }
     cluster
 }

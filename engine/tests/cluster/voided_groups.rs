@@ -4,16 +4,11 @@ use synod_engine::command::Value;
 use synod_engine::ids::Slot;
 use synod_engine::message::Message;
 
-use crate::harness::{Cluster, ballot, lone_follower};
+use crate::harness::{Cluster, ballot, lone_follower, proposal};
 
 /// Delivers node 0's proposal of a no-op in `slot` to node 1, with the commit index `chosen`.
 fn accept(cluster: &mut Cluster, slot: u64, chosen: u64) -> Vec<Message> {
-    let accept = Message::Accept {
-        ballot: ballot(1, 0),
-        slot: Slot(slot),
-        value: Value::noop(),
-        chosen_below: Slot(chosen),
-    };
+    let accept = proposal(Slot(slot), Value::noop(), Slot(chosen));
     cluster.inject(0, 1, &accept)
 }
 

@@ -57,7 +57,7 @@ impl TestCluster {
             ["notifications"] => self.operations.shows_notifications = true,
             ["status", node] => {
                 let replica = self.hosts[index(node)].replica.as_ref();
-                let status = replica.expect("the node is running").status(self.now());
+                let status = replica.expect("the node is running").status(self.now);
                 self.out += &format!("  {}\n", status.to_string().replace('\n', "\n    "));
             }
             ["transfer", node, ref target @ ..] => {
