@@ -153,7 +153,7 @@ pub struct Cluster {
     /// The latest greeting on each link, as its sender, its recipient and its content.
     pub greetings: Vec<(NodeId, NodeId, Control)>,
     model: ReferenceModel,
-    now: Mono,
+    now: Now,
     requests: u64,
 }
 
@@ -207,7 +207,7 @@ impl Cluster {
             observed: vec![ObservedReplica::default(); nodes],
             model: ReferenceModel::new(setup.founder_count()),
             greetings: Vec::new(),
-            now: now.mono,
+            now,
             requests: 0,
             setup,
         }
@@ -247,10 +247,7 @@ impl Cluster {
     pub fn step(&mut self, action: Action) -> Result<Option<NodeId>, Violation> {
         let mut fx = Effects::default();
         let mut learned_bit = 0;
-        let now = |mono| Now {
-            mono,
-            wall: Wall(0),
-        };
+        let now = self.now;
         let node = match action {
             Action::Drop(at) => {
                 self.in_flight.remove(at);
@@ -264,20 +261,19 @@ impl Cluster {
                 };
                 learned_bit = self.record_delivery(&flight);
                 let message = Arc::unwrap_or_clone(flight.message);
-                let now = now(self.now);
                 self.replica(flight.to)
                     .on_message(now, flight.from, message, &mut fx);
                 flight.to
             }
             Action::Deadline(node) => {
                 let due = self.replicas[usize::from(node.0)].deadline();
-                self.now = self.now.max(due.unwrap_or(self.now));
-                let now = now(self.now);
+                self.now.mono = now.mono.max(due.unwrap_or(now.mono));
+                let now = self.now;
                 self.replica(node).on_deadline(now, &mut fx);
                 node
             }
             Action::Reconfigure(node, voters, learners) => {
-                let (now, founders) = (now(self.now), self.setup.founder_count());
+                let founders = self.setup.founder_count();
                 let replica = self.replica(node);
                 let epoch = replica.membership().epoch;
                 let change = machines::forced_change(epoch, founders, voters, learners);
@@ -290,7 +286,7 @@ impl Cluster {
                 let Some((_, _, control)) = greetings.find(|it| (it.0, it.1) == (from, to)) else {
                     return Ok(None);
                 };
-                let (now, control) = (now(self.now), control.clone());
+                let control = control.clone();
                 self.replica(to).on_control(now, from, control, &mut fx);
                 to
             }
@@ -298,7 +294,6 @@ impl Cluster {
                 let unsynced = &mut self.unsynced[usize::from(node.0)];
                 let next = unsynced.next.take();
                 if let Some(ballot) = std::mem::replace(&mut unsynced.promise, next) {
-                    let now = now(self.now);
                     self.replica(node).on_promise_durable(now, ballot, &mut fx);
                 }
                 node
@@ -311,7 +306,6 @@ impl Cluster {
                         _ => unsynced.appended,
                     };
                     let lsn = Lsn(unsynced.logged);
-                    let now = now(self.now);
                     self.replica(node).on_durable(now, lsn, &mut fx);
                 }
                 node
@@ -326,7 +320,6 @@ impl Cluster {
                         operation: Arc::from([]),
                     },
                 };
-                let now = now(self.now);
                 self.replica(node)
                     .on_request(now, ClientAddr(1), request, &mut fx);
                 node

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_engine::bugs::Bug;
+use synod_explore::worlds::bounds::CheckDepth::{Agreement, Assertions, ReferenceModel};
 use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, World};
 use synod_explore::worlds::trace::replay;
 use synod_explore::worlds::{
@@ -13,7 +14,7 @@ use synod_explore::worlds::{
 const fn plan(bounds: Bounds) -> SearchConfig {
     SearchConfig {
         bounds,
-        checks: CheckDepth::Assertions,
+        checks: Assertions,
         bug: None,
         reductions: Reductions::ALL,
         max_bytes: 1 << 30,
@@ -102,27 +103,12 @@ fn shapes(plan: SearchConfig) -> BTreeSet<Shape> {
 #[test]
 fn reductions_preserve_the_reachable_commits() {
     const ALL: Reductions = Reductions::ALL;
-    let each = [
-        Reductions {
-            symmetry: false,
-            ..ALL
-        },
-        Reductions {
-            instant_sync: false,
-            ..ALL
-        },
-        Reductions {
-            omit_no_ops: false,
-            ..ALL
-        },
-        Reductions {
-            instant_replies: false,
-            ..ALL
-        },
-        Reductions {
-            discard_obsolete: false,
-            ..ALL
-        },
+    let disablers: [fn(&mut Reductions); 5] = [
+        |it| it.symmetry = false,
+        |it| it.instant_sync = false,
+        |it| it.omit_no_ops = false,
+        |it| it.instant_replies = false,
+        |it| it.discard_obsolete = false,
     ];
     let without = |bounds, reductions| SearchConfig {
         reductions,
@@ -131,7 +117,9 @@ fn reductions_preserve_the_reachable_commits() {
     let change = Bounds::new(3, 2, 1);
     let all = shapes(plan(change));
     assert!(all.len() >= 4, "{all:?}");
-    for reductions in each {
+    for disable in disablers {
+        let mut reductions = ALL;
+        disable(&mut reductions);
         let found = shapes(without(change, reductions));
         assert_eq!(found, all, "{reductions:?}");
     }
@@ -202,9 +190,9 @@ fn injected_bugs_violate_agreement_within_the_bounds() {
         (Bug::PromiseBeforeFsync, restart),
         (Bug::HardstateFileUnsynced, restart),
     ] {
-        let (alone, states) = found(bug, CheckDepth::Agreement, bounds, Reductions::ALL);
+        let (alone, states) = found(bug, Agreement, bounds, Reductions::ALL);
         assert_eq!(alone.violation.check(), "agreement");
-        let (sooner, fewer) = found(bug, CheckDepth::ReferenceModel, bounds, Reductions::ALL);
+        let (sooner, fewer) = found(bug, ReferenceModel, bounds, Reductions::ALL);
         assert!(
             sooner.trace.len() < alone.trace.len() && fewer < states,
             "{bug:?}"
@@ -222,48 +210,33 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
         ..two
     };
     for (bug, judges, bounds, kind) in [
-        (
-            Bug::CommitOverHole,
-            CheckDepth::ReferenceModel,
-            two,
-            "claim: ",
-        ),
+        (Bug::CommitOverHole, ReferenceModel, two, "claim: "),
         (
             Bug::CommitAppliesStaleBallotEntry,
-            CheckDepth::ReferenceModel,
+            ReferenceModel,
             Bounds {
                 heartbeats: 1,
                 ..two
             },
             "agreement: ",
         ),
-        (
-            Bug::ReplyBeforeQuorum,
-            CheckDepth::ReferenceModel,
-            five,
-            "agreement: ",
-        ),
-        (
-            Bug::LostVotesAreNone,
-            CheckDepth::ReferenceModel,
-            damaged,
-            "safety: ",
-        ),
+        (Bug::ReplyBeforeQuorum, ReferenceModel, five, "agreement: "),
+        (Bug::LostVotesAreNone, ReferenceModel, damaged, "safety: "),
         (
             Bug::RepairedByTheSameLeader,
-            CheckDepth::ReferenceModel,
+            ReferenceModel,
             damaged,
             "safety: ",
         ),
         (
             Bug::PromiseCountedTwice,
-            CheckDepth::Assertions,
+            Assertions,
             five,
             "contract LeadsWithQuorumOfPromises",
         ),
         (
             Bug::AcceptDoesNotRaisePromise,
-            CheckDepth::Assertions,
+            Assertions,
             two,
             "contract VotePrecedesMaxBal",
         ),
@@ -285,7 +258,7 @@ fn bug_hidden_by_a_reduction_is_found_without_it() {
         ..Reductions::ALL
     };
     let (bug, five) = (Bug::AckBallotUnchecked, Bounds::new(5, 2, 1));
-    let (broken, _) = found(bug, CheckDepth::ReferenceModel, five, reductions);
+    let (broken, _) = found(bug, ReferenceModel, five, reductions);
     assert_eq!(broken.violation.check(), "agreement");
 }
 
@@ -303,12 +276,7 @@ fn membership_change_passes_exhaustive_search_and_its_bugs_are_found() {
         Bug::AlphaWindowIgnored,
         Bug::RecoveredStopIgnored,
     ] {
-        let (broken, _) = found(
-            bug,
-            CheckDepth::ReferenceModel,
-            world("shrink"),
-            Reductions::ALL,
-        );
+        let (broken, _) = found(bug, ReferenceModel, world("shrink"), Reductions::ALL);
         let check = broken.violation.check();
         assert!(["agreement", "safety"].contains(&check), "{check}");
     }
@@ -323,7 +291,7 @@ fn stale_reads_are_found() {
         Bug::ReadConfirmedByLateAnswer,
         Bug::ReadLeaseFromAckReceipt,
     ] {
-        let (broken, _) = found(bug, CheckDepth::Agreement, world("read"), Reductions::ALL);
+        let (broken, _) = found(bug, Agreement, world("read"), Reductions::ALL);
         assert_eq!(broken.violation.check(), "reads");
     }
 }

@@ -109,6 +109,12 @@ pub struct World {
     pub is_exhaustible: bool,
 }
 
+/// Three founders shrink to the last of them.
+const THREE_TO_ONE: Change = Change {
+    founders: 3,
+    voters: NodeSet(0b100),
+};
+
 /// The predefined worlds. The exhaustible worlds of three replicas take under ten CPU minutes in
 /// total, and so does `five`. The others are searched as deeply as time and memory allow.
 pub const WORLDS: [World; 14] = [
@@ -191,10 +197,7 @@ pub const WORLDS: [World; 14] = [
     World {
         name: "shrink",
         bounds: Bounds {
-            change: Some(Change {
-                founders: 3,
-                voters: NodeSet(0b100),
-            }),
+            change: Some(THREE_TO_ONE),
             ..Bounds::new(3, 2, 1)
         },
         is_exhaustible: true,
@@ -203,10 +206,7 @@ pub const WORLDS: [World; 14] = [
     World {
         name: "succession",
         bounds: Bounds {
-            change: Some(Change {
-                founders: 3,
-                voters: NodeSet(0b100),
-            }),
+            change: Some(THREE_TO_ONE),
             ..Bounds::new(3, 3, 0)
         },
         is_exhaustible: true,
@@ -228,10 +228,7 @@ pub const WORLDS: [World; 14] = [
     World {
         name: "void",
         bounds: Bounds {
-            change: Some(Change {
-                founders: 3,
-                voters: NodeSet(0b100),
-            }),
+            change: Some(THREE_TO_ONE),
             ..Bounds::new(3, 3, 2)
         },
         is_exhaustible: false,
