@@ -388,18 +388,14 @@ mod tests {
         let of = |role| Hello::new(CLUSTER, "", role);
         assert_eq!(refusal(&of(Role::Client), "password", false), None);
         assert_eq!(refusal(&of(Role::Admin), "secret", false), None);
-        assert_eq!(
-            refusal(&of(Role::Client), "guess", true),
-            Some(Refusal::Credentials)
-        );
-        assert_eq!(
-            refusal(&of(Role::Admin), "password", true),
-            Some(Refusal::Credentials)
-        );
-        assert_eq!(
-            refusal(&peer("r1", CLUSTER), "password", true),
-            Some(Refusal::Credentials)
-        );
+        for (hello, secret) in [
+            (of(Role::Client), "guess"),
+            (of(Role::Admin), "password"),
+            (peer("r1", CLUSTER), "password"),
+        ] {
+            let found = refusal(&hello, secret, true);
+            assert_eq!(found, Some(Refusal::Credentials), "{hello:?}");
+        }
     }
 
     #[test]
@@ -416,21 +412,11 @@ mod tests {
         ));
         let other = peer("r1", ClusterName(ClusterId(2)));
         assert_eq!(refusal(&other, "secret", true), Some(Refusal::Settings));
-        assert_eq!(
-            refusal(
-                &Hello {
-                    versions: [1, 9],
-                    ..good.clone()
-                },
-                "secret",
-                true
-            ),
-            None
-        );
-        let newer = Hello {
-            versions: [2, 9],
-            ..good
-        };
+        let [compatible, newer] = [[1, 9], [2, 9]].map(|versions| Hello {
+            versions,
+            ..good.clone()
+        });
+        assert_eq!(refusal(&compatible, "secret", true), None);
         assert!(matches!(
             refusal(&newer, "secret", true),
             Some(Refusal::Version { .. })

@@ -6,7 +6,7 @@ use synod_engine::ids::ClusterId;
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_host::{Client, ClientSettings, Cluster, ClusterName, Host, MemberEdit, offline};
 
-use crate::harness::{Counter, LocalCluster, add, eventually, free_address, name};
+use crate::harness::{Counter, LocalCluster, add, assert_refused, eventually, free_address, name};
 
 #[test]
 fn a_backup_and_a_survivor_each_become_a_cluster_that_grows() {
@@ -15,13 +15,7 @@ fn a_backup_and_a_survivor_each_become_a_cluster_that_grows() {
     let (client, file) = (old.client(), old.root.path().join("backup"));
     (0..5).for_each(|_| _ = add(&client));
     old.admin().back_up(&file).unwrap();
-    assert!(
-        old.admin()
-            .back_up(&file)
-            .unwrap_err()
-            .to_string()
-            .contains("exists")
-    );
+    assert_refused(old.admin().back_up(&file), "exists");
     add(&client);
     let survivor = old.dir(old.leader());
     let applied = old.status(old.leader()).applied_index;

@@ -20,10 +20,7 @@ fn writes_execute_exactly_once_while_leaders_and_the_whole_cluster_stop() {
             local.start(leader);
         }
         local.hosts.clear();
-        local
-            .cluster
-            .founder_names()
-            .for_each(|node| local.start(node));
+        local.start_founders();
     });
 }
 

@@ -56,6 +56,12 @@ pub fn free_address() -> Address {
     SocketAddr::from(([127, 0, 0, 1], reserve_ports(20_000..30_000, 1))).into()
 }
 
+#[track_caller]
+pub fn assert_refused<T>(result: Result<T, impl ToString>, words: &str) {
+    let error = result.err().expect("the call fails").to_string();
+    assert!(error.contains(words), "{error}");
+}
+
 pub fn add(client: &Client) -> u64 {
     number(&client.write([]).wait().unwrap().result)
 }
@@ -122,15 +128,18 @@ impl LocalCluster {
 
     pub fn running(founders: usize) -> Self {
         let mut local = Self::formatted(founders);
-        local
-            .cluster
-            .founder_names()
-            .for_each(|node| local.start(node));
+        local.start_founders();
         local
     }
 
     pub fn dir(&self, node: NodeName) -> PathBuf {
         self.root.path().join(node.to_string())
+    }
+
+    pub fn start_founders(&mut self) {
+        for node in self.cluster.founder_names() {
+            self.start(node);
+        }
     }
 
     pub fn start(&mut self, node: NodeName) {

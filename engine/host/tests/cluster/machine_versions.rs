@@ -3,14 +3,10 @@
 use synod_engine::membership::MachineVersion;
 use synod_host::{Host, MemberEdit, offline};
 
-use crate::harness::{LocalCluster, add, eventually, free_address, name, under_load};
+use crate::harness::{
+    LocalCluster, add, assert_refused, eventually, free_address, name, under_load,
+};
 use crate::machine::Build;
-
-#[track_caller]
-fn assert_refused<T>(result: Result<T, impl ToString>, words: &str) {
-    let error = result.err().expect("the call fails").to_string();
-    assert!(error.contains(words), "{error}");
-}
 
 #[test]
 fn a_cluster_is_upgraded_and_rolled_back_under_load() {

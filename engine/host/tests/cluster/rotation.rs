@@ -4,7 +4,9 @@ use synod_host::{
     Address, Admin, AdminSettings, Cluster, HostError, MemberEdit, NodeName, RotationStep, offline,
 };
 
-use crate::harness::{LocalCluster, add, eventually, free_address, name, under_load};
+use crate::harness::{
+    LocalCluster, add, assert_refused, eventually, free_address, name, under_load,
+};
 
 fn restart(local: &mut LocalCluster, node: NodeName, address: Option<Address>) {
     local.hosts.remove(&node).unwrap().shut_down().unwrap();
@@ -31,7 +33,7 @@ fn the_secret_is_replaced_without_a_failed_write() {
     });
     assert_eq!(add(&idle) + 1, add(&busy));
     let refused = Admin::new(AdminSettings::of(&old)).unwrap().leader();
-    assert!(refused.unwrap_err().to_string().contains("wrong secret"));
+    assert_refused(refused, "wrong secret");
 }
 
 #[test]
@@ -50,10 +52,7 @@ fn all_nodes_move_to_other_addresses_without_a_failed_write() {
         }
     });
     local.hosts.clear();
-    local
-        .cluster
-        .founder_names()
-        .for_each(|node| local.start(node));
+    local.start_founders();
     add(&client);
 }
 

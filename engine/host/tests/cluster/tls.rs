@@ -7,7 +7,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair}
 use synod_host::net::{ConnectError, Tcp, Tls};
 use synod_host::{Client, Cluster};
 
-use crate::harness::{LocalCluster, add, eventually, name};
+use crate::harness::{LocalCluster, add, assert_refused, eventually, name};
 
 struct Authority {
     issuer: CertifiedIssuer<'static, KeyPair>,
@@ -67,12 +67,9 @@ fn a_peer_needs_the_authority_s_certificate_for_its_own_name() {
             && of_r2.check_certificate(cluster.id, name("r2")).is_ok()
     );
     let untrusted = foreign.issue(&cluster, "r3", &own.file);
-    assert!(
-        untrusted
-            .check_certificate(cluster.id, r3)
-            .unwrap_err()
-            .to_string()
-            .contains("trusted authority")
+    assert_refused(
+        untrusted.check_certificate(cluster.id, r3),
+        "trusted authority",
     );
     for wrong in [untrusted, of_r2] {
         let before = local.status(name("r1")).counters.refusals;

@@ -68,9 +68,13 @@ fn run_in(operation: Operation, store: &mut Store, line: &str) -> String {
 }
 
 fn encode(operation: Operation, line: &str) -> Arc<[u8]> {
+    parse(operation, line).as_bytes().into()
+}
+
+fn parse(operation: Operation, line: &str) -> Operation {
     let commands: Vec<Vec<_>> = line.split(';').map(|it| it.split(' ').collect()).collect();
     let commands: Vec<_> = commands.iter().map(Vec::as_slice).collect();
-    operation_of(operation, &commands).as_bytes().into()
+    operation_of(operation, &commands)
 }
 
 fn run(store: &mut Store, line: &str) -> String {
@@ -96,14 +100,7 @@ const LATER_COMMANDS: &str = "SET k v IFEQ o PX 7 GET;SETNX k v;MGET k;MSET k v;
 
 #[test]
 fn the_encoding_of_version_3_never_changes() {
-    let commands: Vec<Vec<_>> = LATER_COMMANDS
-        .split(';')
-        .map(|it| it.split(' ').collect())
-        .collect();
-    let mut operation = operation_of(
-        Operation::transaction(),
-        &Vec::from_iter(commands.iter().map(Vec::as_slice)),
-    );
+    let mut operation = parse(Operation::transaction(), LATER_COMMANDS);
     let (after, millis, revision) = (0, 5, 99);
     for command in [
         Command::Revision,
@@ -281,45 +278,30 @@ fn expensive_reads_fail_or_end_their_pipeline() {
 #[test]
 fn only_removals_count_as_freeing_space() {
     for (commands, frees_space) in [
-        (
-            &[&["DEL", "a"][..], &["GET", "a"], &["DELIFEQ", "a", "1"]][..],
-            true,
-        ),
-        (&[&["DEL", "a"], &["SET", "a", "1"]], false),
-        (&[&["GET", "a"]], false),
+        ("DEL a;GET a;DELIFEQ a 1", true),
+        ("DEL a;SET a 1", false),
+        ("GET a", false),
     ] {
-        let operation = operation_of(Operation::pipeline(), commands);
-        assert_eq!(
-            raised().frees_space(operation.as_bytes()),
-            frees_space,
-            "{commands:?}"
-        );
+        let operation = encode(Operation::pipeline(), commands);
+        assert_eq!(raised().frees_space(&operation), frees_space, "{commands}");
     }
 }
 
 #[test]
 fn the_encoding_of_stored_commands_never_changes() {
     let mut operation = Operation::transaction();
-    operation.push(&Command::Set {
-        key: b"k",
-        value: b"1",
-        condition: Condition::Always,
-    });
-    operation.push(&Command::Set {
-        key: b"k",
-        value: b"2",
-        condition: Condition::Absent,
-    });
-    operation.push(&Command::Set {
-        key: b"k",
-        value: b"3",
-        condition: Condition::Present,
-    });
-    operation.push(&Command::Set {
-        key: b"k",
-        value: b"4",
-        condition: Condition::Equals(b"3"),
-    });
+    for (value, condition) in [
+        (b"1", Condition::Always),
+        (b"2", Condition::Absent),
+        (b"3", Condition::Present),
+        (b"4", Condition::Equals(b"3")),
+    ] {
+        operation.push(&Command::Set {
+            key: b"k",
+            value,
+            condition,
+        });
+    }
     operation.push(&Command::Increment { key: b"k", by: -1 });
     operation.push(&Command::Append {
         key: b"k",

@@ -7,8 +7,8 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use crate::harness::{
-    Server, assert_fails, eventually, format_cluster, free_port, lead, resp, run, signal,
-    status_with_leader,
+    Server, assert_fails, eventually, format_cluster, free_port, init_one_founder, lead, resp, run,
+    signal, start_three, status_with_leader,
 };
 
 const START: &str = "start --resp 127.0.0.1:0 --dir";
@@ -42,7 +42,7 @@ fn write_through(node: &Server, value: &str) {
 }
 
 fn start_cluster(dir: &Path) -> [Server; 3] {
-    let nodes = ["r1", "r2", "r3"].map(|node| Server::start(dir, node, ""));
+    let nodes = start_three(dir);
     status_with_leader(dir, "--cluster cluster.toml");
     run(dir, "raise-version --cluster cluster.toml");
     nodes
@@ -63,10 +63,7 @@ fn old_copy_halts_with_the_remedy_and_a_moved_directory_does_not() {
     drop(r2);
 
     let mut old = Server::start(dir, "old", "");
-    eventually("the copy exits", || {
-        old.process.try_wait().unwrap().is_some()
-    });
-    assert!(!old.process.wait().unwrap().success());
+    assert!(!old.wait_for_exit().success());
     for reason in ["an old copy", "member replace"] {
         assert_fails(dir, &format!("{START} old"), reason);
     }
@@ -103,9 +100,7 @@ fn clone_is_refused_and_the_original_keeps_its_place() {
     // The original cannot answer now, but keeps its connections.
     r2.pause();
     let mut clone = Server::start(dir, "clone", "");
-    eventually("the clone exits", || {
-        clone.process.try_wait().unwrap().is_some()
-    });
+    clone.wait_for_exit();
     signal(&json!(r2.process.id()), Signal::CONT);
     drop(r3);
     write_through(&r1, "b");
@@ -118,10 +113,7 @@ fn cluster_file_serves_one_restore() {
     let dir = root.path();
     let _r1 = Server::start(dir, "r1", "");
     run(dir, "backup --cluster r1 state.backup");
-    run(
-        dir,
-        &format!("init --cluster new.toml 127.0.0.1:{}", free_port()),
-    );
+    init_one_founder(dir, "new.toml");
     let unused = fs::read(dir.join("new.toml")).unwrap();
     assert_fails(dir, "restore missing --dir a --cluster new.toml", "missing");
     assert_eq!(fs::read(dir.join("new.toml")).unwrap(), unused);

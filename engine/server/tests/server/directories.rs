@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::harness::{Server, format_cluster, free_port, resp, run};
+use crate::harness::{Server, format_cluster, init_one_founder, resp, run};
 
 fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
@@ -19,10 +19,7 @@ fn a_node_keeps_to_its_renamed_directory() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path();
         let format = format!("format --cluster cluster.toml --node r1 --dir r1 --log {log}");
-        run(
-            dir,
-            &format!("init --cluster cluster.toml 127.0.0.1:{}", free_port()),
-        );
+        init_one_founder(dir, "cluster.toml");
         run(dir, &format);
         let server = Server::start(dir, "r1", "");
         fs::rename(dir.join("r1"), dir.join("moved")).unwrap();

@@ -1,9 +1,10 @@
 //! Runs `synod-kv` processes, and talks to their ports.
 
+use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
@@ -123,9 +124,13 @@ impl Server {
 
     /// Waits until the process has failed, and returns its error.
     pub fn wait_for_error(&mut self) -> String {
-        eventually("an exit", || self.process.try_wait().unwrap().is_some());
-        assert_eq!(self.process.wait().unwrap().code(), Some(1));
+        assert_eq!(self.wait_for_exit().code(), Some(1));
         std::io::read_to_string(self.process.stdout.take().unwrap()).unwrap()
+    }
+
+    pub fn wait_for_exit(&mut self) -> ExitStatus {
+        eventually("an exit", || self.process.try_wait().unwrap().is_some());
+        self.process.wait().unwrap()
     }
 
     /// Starts the node in the folder `node`, with free ports for RESP and metrics.
@@ -171,6 +176,34 @@ pub fn format_cluster(founders: u16) -> tempfile::TempDir {
         );
     }
     root
+}
+
+/// Writes the cluster file of one founder at a free port.
+pub fn init_one_founder(dir: &Path, file: &str) {
+    let port = free_port();
+    run(dir, &format!("init --cluster {file} 127.0.0.1:{port}"));
+}
+
+pub fn start_three(dir: &Path) -> [Server; 3] {
+    ["r1", "r2", "r3"].map(|node| Server::start(dir, node, ""))
+}
+
+/// Returns the files of r1 with this prefix, oldest first.
+pub fn files(dir: &Path, prefix: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir.join("r1")).unwrap().map(Result::unwrap);
+    let mut paths: Vec<PathBuf> = entries
+        .filter(|it| it.file_name().to_str().unwrap().starts_with(prefix))
+        .map(|it| it.path())
+        .collect();
+    paths.sort();
+    paths
+}
+
+/// Replaces text in the manifest of r1.
+pub fn edit_manifest(dir: &Path, from: &str, to: &str) {
+    let path = dir.join("r1/host.toml");
+    let text = fs::read_to_string(&path).unwrap();
+    fs::write(path, text.replace(from, to)).unwrap();
 }
 
 pub fn connect(address: &Value) -> TcpStream {

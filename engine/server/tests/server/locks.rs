@@ -2,13 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use crate::harness::{Server, eventually, format_cluster, http, resp, status_with_leader};
+use crate::harness::{
+    Server, eventually, format_cluster, http, resp, start_three, status_with_leader,
+};
 
 #[test]
 fn a_lock_outlives_its_leader_and_expires_after_its_time() {
     simulate!();
     let root = format_cluster(3);
-    let mut nodes = Vec::from(["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, "")));
+    let mut nodes = Vec::from(start_three(root.path()));
     let mut digest = String::new();
     eventually("a script is loaded", || {
         digest = resp(&nodes[0].report, "SCRIPT LOAD return(#KEYS)");
@@ -70,7 +72,7 @@ fn the_quota_refuses_growth_until_keys_are_deleted_or_it_is_raised() {
 fn every_node_counts_the_time_since_the_last_tick() {
     simulate!();
     let root = format_cluster(3);
-    let nodes = ["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, ""));
+    let nodes = start_three(root.path());
     for node in nodes.iter().map(|it| &it.report) {
         let number = |commands: &str| -> i64 {
             let replies = resp(node, commands);
@@ -102,7 +104,7 @@ fn every_node_counts_the_time_since_the_last_tick() {
 fn random_scripts_on_one_key_run_once_and_replay_to_their_replies() {
     simulate!();
     let root = format_cluster(3);
-    let start = || ["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, ""));
+    let start = || start_three(root.path());
     let nodes = start();
     eventually("the version is raised", || {
         resp(&nodes[0].report, "STRLEN n") == ":0"

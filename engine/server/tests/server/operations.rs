@@ -1,20 +1,25 @@
 //! The operator's commands, in the order of the guide.
 
 use std::fs;
+use std::path::Path;
 
 use rustix::process::Signal;
 
 use crate::harness::{
-    Server, assert_fails, format_cluster, free_port, resp, run, signal, status_with_leader,
+    Server, assert_fails, edit_manifest, files, format_cluster, init_one_founder, resp, run,
+    signal, start_three, status_with_leader,
 };
+
+fn format_new_member(dir: &Path, node: &str, address: &str) {
+    let flags = format!("--node {node} --dir {node} --join-at {address}");
+    run(dir, &format!("format --cluster cluster.toml {flags}"));
+}
 
 #[test]
 fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     let root = format_cluster(3);
     let dir = root.path();
-    let mut servers: Vec<_> = ["r1", "r2", "r3"]
-        .map(|node| Server::start(dir, node, ""))
-        .into();
+    let mut servers: Vec<_> = start_three(dir).into();
     assert_eq!(resp(&servers[0].report, "SET colour green"), "+OK");
     let bench = run(
         dir,
@@ -29,10 +34,7 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     let address = address.as_str().unwrap();
     fs::remove_dir_all(dir.join("r3")).unwrap();
     assert_fails(dir, "start --dir r3", "not a formatted data directory");
-    run(
-        dir,
-        &format!("format --cluster cluster.toml --node r3 --dir r3 --join-at {address}"),
-    );
+    format_new_member(dir, "r3", address);
     servers.push(Server::start(dir, "r3", ""));
     let members = run(dir, "member replace r3 --cluster cluster.toml")["members"].clone();
     assert_eq!(members[2]["member"], servers[2].report["member"]);
@@ -69,10 +71,7 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     assert_eq!(at(&backup["applied_index"])["digest"], backup["digest"]);
     assert_eq!(run(dir, "inspect first.backup")["keys"], 51);
 
-    run(
-        dir,
-        &format!("init --cluster new.toml 127.0.0.1:{}", free_port()),
-    );
+    init_one_founder(dir, "new.toml");
     run(dir, "restore first.backup --dir new --cluster new.toml");
     assert_eq!(
         resp(&Server::start(dir, "new", "").report, "GET colour"),
@@ -85,15 +84,10 @@ fn a_replacement_under_another_name_can_be_repeated() {
     simulate!();
     let root = format_cluster(3);
     let dir = root.path();
-    let mut servers: Vec<_> = ["r1", "r2", "r3"]
-        .map(|node| Server::start(dir, node, ""))
-        .into();
+    let mut servers: Vec<_> = start_three(dir).into();
     let address = servers.pop().unwrap().report["address"].take();
     let address = address.as_str().unwrap();
-    run(
-        dir,
-        &format!("format --cluster cluster.toml --node r4 --dir r4 --join-at {address}"),
-    );
+    format_new_member(dir, "r4", address);
     let r4 = Server::start(dir, "r4", "");
     for arguments in ["r3", "r3", &format!("r3 {address}")] {
         let now = run(dir, &format!("member replace {arguments} --cluster r1"));
@@ -115,19 +109,7 @@ fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
     drop(server);
     run(dir, "inspect r1");
     for (prefix, offset) in [("promise-a", 40), ("snap-", 600), ("log-", 4096 + 40)] {
-        let files = fs::read_dir(dir.join("r1"))
-            .unwrap()
-            .map(|entry| entry.unwrap().path());
-        let path = files
-            .filter(|it| {
-                it.file_name()
-                    .unwrap()
-                    .to_str()
-                    .unwrap()
-                    .starts_with(prefix)
-            })
-            .min()
-            .unwrap();
+        let path = files(dir, prefix).remove(0);
         let intact = fs::read(&path).unwrap();
         let mut corrupt = intact.clone();
         corrupt[offset] ^= 1;
@@ -136,12 +118,7 @@ fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
         assert!(fs::read(&path).unwrap() == corrupt);
         fs::write(&path, intact).unwrap();
     }
-    let manifest = fs::read_to_string(dir.join("r1/host.toml")).unwrap();
-    fs::write(
-        dir.join("r1/host.toml"),
-        manifest.replace("\"r1\"", "\"r2\""),
-    )
-    .unwrap();
+    edit_manifest(dir, "\"r1\"", "\"r2\"");
     for command in ["inspect r1", "start --dir r1"] {
         assert_fails(dir, command, "the files belong to r1");
     }

@@ -1,8 +1,6 @@
 //! A node whose log is a ring. No test machine has a DAX file system, so the ring uses `msync`.
 
-use std::fs;
-
-use crate::harness::{Server, assert_fails, free_port, resp, run};
+use crate::harness::{Server, assert_fails, edit_manifest, free_port, resp, run};
 
 #[test]
 fn ring_needs_dax_or_the_fallback_and_keeps_writes_across_kills() {
@@ -36,9 +34,7 @@ fn ring_needs_dax_or_the_fallback_and_keeps_writes_across_kills() {
     }
     run(dir, "inspect r1");
 
-    let manifest = dir.join("r1/host.toml");
-    let text = fs::read_to_string(&manifest).unwrap();
-    fs::write(&manifest, text.replace("\"msync\"", "\"cache-lines\"")).unwrap();
+    edit_manifest(dir, "\"msync\"", "\"cache-lines\"");
     assert_fails(
         dir,
         "start --dir r1 --resp 127.0.0.1:0",

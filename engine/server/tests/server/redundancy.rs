@@ -1,9 +1,8 @@
 //! `inspect` and the boot log report a redundant copy that is missing or corrupt.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
-use crate::harness::{Server, format_cluster, resp, run, try_run, warnings_at_start};
+use crate::harness::{Server, files, format_cluster, resp, run, try_run, warnings_at_start};
 
 /// Returns a stopped cluster of one node, which has two snapshots.
 fn stopped_node() -> tempfile::TempDir {
@@ -19,17 +18,6 @@ fn stopped_node() -> tempfile::TempDir {
         fs::remove_file(file).unwrap();
     }
     root
-}
-
-/// Returns the node's files with this prefix, oldest first.
-fn files(dir: &Path, prefix: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(dir.join("r1")).unwrap().map(Result::unwrap);
-    let mut paths: Vec<PathBuf> = entries
-        .filter(|it| it.file_name().to_str().unwrap().starts_with(prefix))
-        .map(|it| it.path())
-        .collect();
-    paths.sort();
-    paths
 }
 
 #[test]

@@ -71,11 +71,7 @@ impl Replicas {
 
     /// Runs the commands that `;` separates as a transaction, in the way of the RESP port.
     fn run(&mut self, line: &str) -> String {
-        let operation = line
-            .split(';')
-            .fold(Operation::transaction(), |operation, command| {
-                operation_of(operation, &[&Vec::from_iter(command.split(' '))])
-            });
+        let operation = parse(Operation::transaction(), line);
         let refresh = refresh_with(&operation, |call| std::future::ready(self.send(&call)));
         let refreshed = std::pin::pin!(refresh).poll(&mut Context::from_waker(Waker::noop()));
         assert_eq!(refreshed, Poll::Ready(Ok(())));
