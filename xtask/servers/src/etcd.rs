@@ -34,25 +34,14 @@ impl Etcd {
             .join(",");
         let start = |node: u16| {
             let client = format!("http://{}", addresses[usize::from(node)]);
+            let peer = peer(node);
+            let flags = format!(
+                "--name n{node} --initial-cluster {members} \
+                 --listen-peer-urls {peer} --initial-advertise-peer-urls {peer} \
+                 --listen-client-urls {client} --advertise-client-urls {client}"
+            );
             let mut command = Command::new("etcd");
-            command.current_dir(folder).args([
-                "--name",
-                &format!("n{node}"),
-                "--initial-cluster",
-                &members,
-            ]);
-            command.args([
-                "--listen-peer-urls",
-                &peer(node),
-                "--initial-advertise-peer-urls",
-                &peer(node),
-            ]);
-            Daemon::spawn_quietly(command.args([
-                "--listen-client-urls",
-                &client,
-                "--advertise-client-urls",
-                &client,
-            ]))
+            Daemon::spawn_quietly(command.current_dir(folder).args(flags.split(' ')))
         };
         let nodes = (0..3).map(start).collect::<Result<_>>()?;
         Ok(Self { addresses, nodes })
@@ -106,14 +95,8 @@ impl Etcd {
 }
 
 fn leader(endpoints: &str) -> Result<String> {
-    let status = output(Command::new("etcdctl").args([
-        "endpoint",
-        "status",
-        "-w",
-        "json",
-        "--endpoints",
-        endpoints,
-    ]))?;
+    let arguments = format!("endpoint status -w json --endpoints {endpoints}");
+    let status = output(Command::new("etcdctl").args(arguments.split(' ')))?;
     let nodes: Vec<serde_json::Value> = serde_json::from_str(&status)?;
     let leader = nodes
         .iter()
