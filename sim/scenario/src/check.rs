@@ -7,9 +7,9 @@ use synod_adapter::ids::{FaultNumber, Node};
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
-use crate::form::{Core, FileForm, Maybe};
+use crate::internal::form::{Core, FileForm, Maybe};
+use crate::internal::model::{Scenario, Verb, is_unlimited};
 use crate::lint;
-use crate::model::{Scenario, Verb, is_unlimited};
 use crate::overrides;
 use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::ReplicaSelection;

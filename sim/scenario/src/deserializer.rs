@@ -273,7 +273,7 @@ mod tests {
     use toml::de::DeTable;
 
     use super::*;
-    use crate::form::FileForm;
+    use crate::internal::form::FileForm;
 
     /// Compares the `Debug` forms, because `Spanned` ignores spans in `==`.
     #[test]

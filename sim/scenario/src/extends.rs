@@ -54,7 +54,7 @@ impl FileSource {
 /// Returns the built-in scenario with the folder and the name of `path`, if no such file exists. A
 /// copy of a built-in scenario therefore loads anywhere.
 fn built_in(path: &Path) -> Option<String> {
-    let name = crate::load::name_of(path);
+    let name = crate::internal::load::name_of(path);
     let found = embedded::files().iter().find(|(other, _)| *other == name);
     found
         .filter(|_| !path.exists())

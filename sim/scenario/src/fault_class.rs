@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::kinds;
+use crate::internal::kinds;
 
 /// A group of faults.
 #[derive(Deserialize, Serialize, Clone, Copy, PartialEq, Eq)]

@@ -4,11 +4,11 @@ use toml::Spanned;
 use toml::de::DeValue;
 
 use crate::deserializer::deserialize;
-use crate::fault::CrashTiming;
 use crate::fault_form::{PartitionForm, WhenForm};
 use crate::fault_spec::{Field, Value};
+use crate::internal::fault::CrashTiming;
+use crate::internal::kinds::FaultKind;
 use crate::key_types::{Key, UnitInfo, ValueKind};
-use crate::kinds::FaultKind;
 use crate::message_kinds::MessageKinds;
 use crate::problem::Problem;
 use crate::select::{ReplicaSelection, SideMember};

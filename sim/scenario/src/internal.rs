@@ -3,15 +3,27 @@
 //! The released types of a plan cannot gain variants, so a newer value is stored as one that no
 //! older file can produce.
 
+pub mod adaptive;
+pub mod client_step_form;
+pub mod conditions;
+pub mod default_suite;
+pub mod fault;
+pub mod form;
+pub mod kinds;
+pub mod library;
+pub mod load;
+pub mod model;
+pub mod plan;
+
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::process::Subject;
 use synod_reports::aliases::SCENARIOS;
 
-use crate::default_suite::DefaultSuite;
-use crate::fault::{Partition, ReplicaTarget, Side};
 pub use crate::fault_class::{FaultClass, class_of, is_within};
 pub use crate::fault_host::{ConsumerSettings, ConsumerStart, Traffic};
-pub use crate::kinds::consumed_feeds;
+use crate::internal::default_suite::DefaultSuite;
+use crate::internal::fault::{Partition, ReplicaTarget, Side};
+pub use crate::internal::kinds::consumed_feeds;
 pub use crate::knobs::{foreign_knob, is_knob_option, knob_values, offer_knobs, planned_knobs};
 pub use crate::observed_trigger::ObservedTrigger;
 use crate::problem::{Problem, Source, Warning};

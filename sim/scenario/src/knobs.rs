@@ -13,11 +13,11 @@ use synod_adapter::{Node, Subject, catalog};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub(crate) use self::section::{KEY, TABLE, absent_replicas, lower_chances, take_values};
-use crate::adaptive::log_uniform;
 use crate::choices::PPM_CERTAIN;
-use crate::model::Scenario;
-use crate::plan::Plan;
-use crate::plan::rng::{PlanKey, PlanRng, PlanStream};
+use crate::internal::adaptive::log_uniform;
+use crate::internal::model::Scenario;
+use crate::internal::plan::Plan;
+use crate::internal::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::units::Rate;
 use crate::value::{Choice, Ranged};
 

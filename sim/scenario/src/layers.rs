@@ -1,4 +1,4 @@
-//! Layers: [conditions](crate::conditions) whose faults follow each other in order.
+//! Layers: [conditions](crate::internal::conditions) whose faults follow each other in order.
 //!
 //! The released forms have no field for a layer. It is therefore validated as a condition, and gets the
 //! timing of its steps back afterwards.
@@ -11,13 +11,13 @@ use synod_adapter::{Node, Subject};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::conditions::{RandomCondition, occurs};
 use crate::deserializer::deserialize;
-use crate::fault::{Fault, Partition, ReplicaTarget};
-use crate::model::Scenario;
-use crate::plan::TimedFault;
-use crate::plan::faults::Targets;
-use crate::plan::rng::{PlanKey, PlanRng};
+use crate::internal::conditions::{RandomCondition, occurs};
+use crate::internal::fault::{Fault, Partition, ReplicaTarget};
+use crate::internal::model::Scenario;
+use crate::internal::plan::TimedFault;
+use crate::internal::plan::faults::Targets;
+use crate::internal::plan::rng::{PlanKey, PlanRng};
 use crate::problem::{Problem, Source};
 use crate::qualifiers::tables;
 use crate::units::{Rate, Time};

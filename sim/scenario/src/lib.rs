@@ -39,49 +39,34 @@
 //! [`library`] finds scenarios by name, and [`default_suite`] assigns one to each seed. [`plan`] draws the
 //! values of a run, and [`choices`] supplies the random decisions during the run.
 
-pub mod adaptive;
 mod aliases;
 mod assignment;
 mod check;
 pub mod choices;
-pub mod client_step_form;
 mod client_steps;
-pub mod conditions;
 mod confusables;
 mod constants;
 mod content_hash;
-pub mod default_suite;
 mod deserializer;
 pub mod embedded;
 pub mod extends;
-pub mod fault;
 mod fault_class;
-mod fault_form;
 mod fault_host;
 mod fault_spec;
 mod fault_template;
-mod fault_view;
-pub mod form;
 #[doc(hidden)]
 pub mod internal;
 mod key_types;
 mod keys;
-#[doc(hidden)]
-pub mod kinds;
 mod knobs;
 mod layers;
-pub mod library;
 mod lint;
-pub mod load;
 mod matrix;
 mod membership;
-mod message_fault_form;
 pub mod message_kinds;
-pub mod model;
 pub mod names;
 mod observed_trigger;
 mod overrides;
-pub mod plan;
 pub mod problem;
 mod prune;
 mod qualifiers;
@@ -90,7 +75,6 @@ pub mod released;
 pub mod schema;
 mod select;
 mod sometimes;
-mod step_form;
 mod steps;
 mod subject_form;
 mod trigger_count;
@@ -99,6 +83,12 @@ pub mod units;
 mod validate_keys;
 pub mod value;
 mod workload;
+
+pub use internal::{
+    adaptive, client_step_form, conditions, default_suite, fault, form, kinds, library, load,
+    model, plan,
+};
+use released::{fault_form, message_fault_form, step_form};
 
 /// The path of this file as panic locations spell it. The simulator uses it to recognise its own
 /// panics.

@@ -6,7 +6,7 @@ use regex_lite::Regex;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::fault::Trigger;
+use crate::internal::fault::Trigger;
 use crate::problem::Problem;
 
 pub(crate) const KEYS: [&str; 3] = [crate::sometimes::KEY, "logs", "rare"];

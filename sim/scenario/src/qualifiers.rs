@@ -11,8 +11,8 @@ use toml::de::{DeTable, DeValue};
 
 use crate::fault_form::{WhenForm, form};
 use crate::fault_template::FaultTemplate;
-use crate::form::FileForm;
-use crate::kinds::{self, FaultKind};
+use crate::internal::form::FileForm;
+use crate::internal::kinds::{self, FaultKind};
 use crate::problem::Problem;
 use crate::step_form::{RELEASED_KINDS, StepForm};
 

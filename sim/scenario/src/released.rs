@@ -3,6 +3,11 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed
 //! with `as`.
 
+pub(crate) mod fault_form;
+pub(crate) mod fault_view;
+pub(crate) mod message_fault_form;
+pub(crate) mod step_form;
+
 use std::ops::Range;
 
 use synod_adapter::ids::{FaultNumber, Node};

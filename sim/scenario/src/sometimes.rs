@@ -7,7 +7,7 @@ use synod_reports::markers::SOMETIMES;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::fault::Trigger;
+use crate::internal::fault::Trigger;
 use crate::problem::Problem;
 
 pub(crate) const KEY: &str = "sometimes";

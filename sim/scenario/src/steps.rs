@@ -7,12 +7,12 @@ use std::ops::Range;
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use toml::Spanned;
 
-use crate::form::NemesisForm;
 use crate::internal::TRIGGERED_SELECTION;
+use crate::internal::form::NemesisForm;
+use crate::internal::kinds::Trait;
+use crate::internal::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::key_types::Table;
 use crate::keys::{NEMESIS_FAULT, STEP};
-use crate::kinds::Trait;
-use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
 use crate::select::{ALL, ReplicaSelection, client};
 use crate::step_form::{FaultForm, NemesisFaultForm, StepForm};

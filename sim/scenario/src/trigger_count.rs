@@ -8,8 +8,8 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::deserializer::deserialize;
-use crate::fault::{DiskTriggerOp, Trigger};
 use crate::fault_form::WhenForm;
+use crate::internal::fault::{DiskTriggerOp, Trigger};
 use crate::problem::Problem;
 use crate::units::Count;
 use crate::value::{Keyword, Ranged, name};

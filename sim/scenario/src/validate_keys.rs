@@ -13,10 +13,10 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::choices::unsynced::UnsyncedItem;
-use crate::client_step_form::{AllowedOutcomes, SlotRange};
 use crate::deserializer::{deserialize, integer};
 use crate::fault_form::ClientAssignment;
-use crate::form::Core;
+use crate::internal::client_step_form::{AllowedOutcomes, SlotRange};
+use crate::internal::form::Core;
 use crate::key_types::{Key, Table, ValueKind};
 use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
 use crate::message_kinds::{ANY, MessageKinds, WRITE_ACK};

@@ -1,7 +1,7 @@
 //! The keys that the tables of several faults share.
 
 use super::{COUNT, TIME};
-use crate::fault::{DiskTriggerOp, PartitionShape, Trigger};
+use crate::internal::fault::{DiskTriggerOp, PartitionShape, Trigger};
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::names::NameCategory;
 

@@ -6,15 +6,15 @@ use toml::Value;
 use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
-use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
-use crate::form::FileForm;
+use crate::internal::client_step_form::AllowedOutcome;
+use crate::internal::form::FileForm;
+use crate::internal::kinds::FAULT_KEYS;
+use crate::internal::load::{Loaded, parse_with_warnings};
+use crate::internal::plan::draw::draw;
+use crate::internal::plan::{Plan, Verb};
 use crate::key_types::{Key, Table, ValueKind, keywords};
-use crate::kinds::FAULT_KEYS;
-use crate::load::{Loaded, parse_with_warnings};
 use crate::names::NameCategory;
-use crate::plan::draw::draw;
-use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::test_names::names;
@@ -153,7 +153,7 @@ fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
     let file = DeValue::parse(text).unwrap();
     let mut table = file.get_ref().as_table().unwrap().clone();
     crate::layers::Layers::lower(&mut table)?;
-    crate::load::deserialize_file(toml::Spanned::new(file.span(), table))
+    crate::internal::load::deserialize_file(toml::Spanned::new(file.span(), table))
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn serde_structs_have_exactly_the_declared_keys() {
         // The matrix is expanded before deserialization.
         keys.remove(matrix::KEY);
         // The loader drops a reproducer's command.
-        keys.retain(|key| !crate::load::RECORDED_KEYS.contains(key));
+        keys.retain(|key| !crate::internal::load::RECORDED_KEYS.contains(key));
         // These travel in other keys.
         keys.retain(|key| {
             !["adaptive", "sometimes", "logs", "rare", "layer", "knobs"].contains(key)

@@ -5,13 +5,13 @@ use std::ops::Range;
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
-use crate::fault::DiskTriggerOp;
 use crate::fault_form::WhenForm;
 use crate::fault_template::FaultTemplate;
-use crate::form::{FileForm, Maybe};
 use crate::internal::TRIGGERED_SELECTION;
-use crate::kinds::Trait;
-use crate::model::is_unlimited;
+use crate::internal::fault::DiskTriggerOp;
+use crate::internal::form::{FileForm, Maybe};
+use crate::internal::kinds::Trait;
+use crate::internal::model::is_unlimited;
 use crate::problem::{Problem, Source};
 use crate::select::ReplicaSelection;
 use crate::step_form::FaultForm;
@@ -76,10 +76,11 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
             has_fixed_members,
             has_old_software: file.cluster.version.is_some() || rolls_back,
-            is_adaptive: file
-                .subject
-                .as_ref()
-                .is_some_and(|it| it.get_ref().own.contains_key(crate::adaptive::MARK)),
+            is_adaptive: file.subject.as_ref().is_some_and(|it| {
+                it.get_ref()
+                    .own
+                    .contains_key(crate::internal::adaptive::MARK)
+            }),
             place: written.place,
             warnings,
         };

@@ -2,8 +2,8 @@
 
 use toml::Spanned;
 
-use crate::form::{FileForm, Maybe};
-use crate::kinds::Trait;
+use crate::internal::form::{FileForm, Maybe};
+use crate::internal::kinds::Trait;
 use crate::problem::Problem;
 use crate::step_form::{FaultForm, HealScopeForm, StepForm};
 use crate::units::Time;

@@ -1,7 +1,7 @@
 //! Roles that select no replica, given the scenario's members.
 
 use super::faults::written;
-use crate::form::FileForm;
+use crate::internal::form::FileForm;
 use crate::problem::Problem;
 use crate::select::ReplicaSelection;
 use crate::step_form::FaultForm;

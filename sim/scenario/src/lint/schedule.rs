@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::constants::HEAL_AT;
-use crate::form::FileForm;
+use crate::internal::form::FileForm;
 use crate::problem::{Problem, Source};
 use crate::units::{Time, show};
 use crate::value::Ranged;

@@ -3,8 +3,8 @@
 use toml::Spanned;
 
 use super::faults::written;
-use crate::form::FileForm;
-use crate::kinds::Trait;
+use crate::internal::form::FileForm;
+use crate::internal::kinds::Trait;
 use crate::problem::{Problem, Source};
 use crate::step_form::{FaultForm, StepForm};
 use crate::units::{Time, show};

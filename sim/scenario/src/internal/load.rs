@@ -1,0 +1,360 @@
+//! Loads a TOML file into a [`Scenario`].
+//!
+//! Loading has three stages: parsing the file and the files that it extends, validating each key
+//! and value, and validating the constraints between keys. Invalid entries are removed before the
+//! third stage, so that one load reports as many errors as possible.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use synod_adapter::process::Subject;
+use synod_reports::aliases::SCENARIOS;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::aliases::{existing_file, respell};
+use crate::assignment::{Assignment, SetArgument};
+use crate::check;
+use crate::content_hash::content_hash;
+use crate::deserializer::deserialize;
+use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
+use crate::internal::form::FileForm;
+use crate::internal::model::Scenario;
+use crate::layers::Layers;
+use crate::lint::{self, subject::ClockDemand};
+use crate::matrix::{self, Cell};
+use crate::names::Names;
+use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
+use crate::prune;
+use crate::qualifiers;
+use crate::validate_keys;
+
+/// A scenario with its file and its warnings.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Loaded {
+    /// The file. For a built-in scenario, its path in the project.
+    pub file: PathBuf,
+    /// The scenario.
+    pub scenario: Scenario,
+    /// A hash of everything in the scenario's definition that can affect its results. It ignores
+    /// `title`, `why` and comments, unless an edit moves a step to another line.
+    pub content_hash: u64,
+    /// The warnings, in source order.
+    pub warnings: Vec<Warning>,
+    source: Arc<Source>,
+    clock_demands: Vec<(Range<usize>, ClockDemand)>,
+}
+
+impl Loaded {
+    /// Returns the further warnings that apply if `subject` runs the scenario, in source order.
+    #[must_use]
+    pub fn warnings_for(&self, subject: &dyn Subject) -> Vec<Warning> {
+        let mut problems = lint::subject::check(&self.scenario, &self.clock_demands, subject);
+        sort_by_position(&mut problems);
+        problems.into_iter().map(|it| self.warning(it)).collect()
+    }
+
+    /// Returns `problem` as a warning about the scenario's file.
+    #[must_use]
+    pub fn warning(&self, problem: Problem) -> Warning {
+        Warning::new(self.source.clone(), problem)
+    }
+}
+
+/// The parts of a [`Loaded`] that each cell of a matrix yields.
+struct LoadedCell {
+    scenario: Scenario,
+    content_hash: u64,
+    clock_demands: Vec<(Range<usize>, ClockDemand)>,
+}
+
+/// Loads the scenarios of a file: one, or one per cell of its `[matrix]`. `sets` are `--set`
+/// arguments such as `network.loss=1%`.
+///
+/// # Errors
+/// Fails if the file cannot be read, or if the file or an entry of `sets` is invalid.
+pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
+    load_with_warnings(path, sets, names).map(scenarios)
+}
+
+/// As [`load_all`], and keeps the warnings.
+///
+/// # Errors
+/// See [`load_all`].
+pub fn load_with_warnings(
+    path: &Path,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
+    let path = &existing_file(path);
+    let shown = path.display().to_string();
+    let text = extends::read_text(path)
+        .map_err(|error| LoadError::unreadable(&shown, error.title, error.help))?;
+    let mut found = read(
+        (&shown, FileSource::Disk),
+        &name_of(path),
+        &text,
+        sets,
+        names,
+    )?;
+    // `shown` is lossy for a path that is not UTF-8.
+    for loaded in &mut found {
+        path.clone_into(&mut loaded.file);
+    }
+    Ok(found)
+}
+
+/// Loads the scenario of a file, or the first cell of its `[matrix]`.
+///
+/// # Errors
+/// See [`load_all`].
+pub fn load_file(path: &Path, sets: &[String], names: &Names) -> Result<Scenario, LoadError> {
+    load_all(path, sets, names).map(first)
+}
+
+/// Parses the scenarios of `text`, under a name such as `safety/stale-read`. `extends` is resolved
+/// in the built-in library.
+///
+/// # Errors
+/// Fails if the text or an entry of `sets` is invalid.
+pub fn parse_all(
+    name: &str,
+    text: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Scenario>, LoadError> {
+    parse_with_warnings(name, text, sets, names).map(scenarios)
+}
+
+/// As [`parse_all`], and keeps the warnings.
+pub fn parse_with_warnings(
+    name: &str,
+    text: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
+    let path = format!("scenarios/{}.toml", SCENARIOS.shown(name));
+    read((&path, FileSource::Binary), name, text, sets, names)
+}
+
+/// Parses the scenario of `text`, or the first cell of its `[matrix]`.
+///
+/// # Errors
+/// See [`parse_all`].
+pub fn parse(
+    name: &str,
+    text: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Scenario, LoadError> {
+    parse_all(name, text, sets, names).map(first)
+}
+
+pub(crate) fn scenarios(found: Vec<Loaded>) -> Vec<Scenario> {
+    found.into_iter().map(|loaded| loaded.scenario).collect()
+}
+
+fn first(scenarios: Vec<Scenario>) -> Scenario {
+    let mut scenarios = scenarios.into_iter();
+    scenarios.next().expect("a file has at least one scenario")
+}
+
+/// Returns the name of the scenario in a file: `FOLDER/STEM`, or `STEM` if the folder is
+/// `scenarios`. The name has its [stored spelling](synod_reports::aliases).
+#[must_use]
+pub fn name_of(path: &Path) -> String {
+    let stem = path
+        .file_stem()
+        .map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
+    let folder = path
+        .parent()
+        .and_then(Path::file_name)
+        .map(|folder| folder.to_string_lossy().into_owned());
+    match folder {
+        Some(folder) if folder != "scenarios" => {
+            SCENARIOS.stored(&format!("{folder}/{stem}")).to_owned()
+        }
+        _ => stem,
+    }
+}
+
+fn read(
+    (path, shelf): (&str, FileSource),
+    name: &str,
+    text: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
+    let mut source = Source::new(path, text);
+    let mut problems = Vec::new();
+    let texts = match read_chain(&mut source, path, text, shelf) {
+        Ok(texts) => texts,
+        Err(problem) => return Err(LoadError::new(source, vec![problem])),
+    };
+    let mut overrides = Vec::new();
+    for set in sets {
+        match SetArgument::parse(&mut source, set) {
+            Ok(parsed) => overrides.push(parsed),
+            Err(problem) => problems.push(problem),
+        }
+    }
+    let overrides: Vec<Assignment<'_>> = overrides.iter().map(SetArgument::assignment).collect();
+    let (mut documents, broken): (Vec<_>, Vec<_>) = texts
+        .iter()
+        .map(|text| DeTable::parse_recoverable(text))
+        .unzip();
+    let broken: Vec<_> = broken.into_iter().flatten().collect();
+    let is_usable = broken
+        .iter()
+        .all(|error| error.message() == "duplicate key");
+    problems.extend(broken.iter().map(Problem::from_toml));
+    if !is_usable {
+        // After a syntax error the document is a guess, so further errors would be misleading.
+        return Err(LoadError::new(source, problems));
+    }
+    for document in &mut documents {
+        expand_subject(document.get_mut());
+        problems.extend(respell(document.get_mut(), names));
+    }
+    let mut document = documents.remove(0);
+    let own_keys = std::mem::take(document.get_mut());
+    *document.get_mut() = documents.into_iter().fold(own_keys, |over, under| {
+        let mut under = under.into_inner();
+        matrix::remove_overridden_axes(&mut under, &over);
+        merge_documents(over, under)
+    });
+    let cells = match matrix::cells(document.get_mut(), &overrides) {
+        Ok(cells) => cells,
+        Err(errors) => {
+            problems.extend(errors);
+            vec![Cell::default()]
+        }
+    };
+    let source = Arc::new(source);
+    let read = |cell: &Cell<'_>| {
+        let settings = [&cell.settings[..], &overrides].concat();
+        let name = format!("{name}{}", cell.name);
+        let mut warnings = Vec::new();
+        let found = (problems.clone(), &mut warnings);
+        let scenario = read_cell(&name, document.clone(), &settings, names, &source, found);
+        sort_by_position(&mut warnings);
+        match scenario {
+            Ok(loaded) => Ok(Loaded {
+                file: path.into(),
+                scenario: loaded.scenario,
+                content_hash: loaded.content_hash,
+                source: source.clone(),
+                clock_demands: loaded.clock_demands,
+                warnings: warnings
+                    .into_iter()
+                    .map(|warning| Warning::new(source.clone(), warning))
+                    .collect(),
+            }),
+            Err(errors) => {
+                let errors = [errors, cell.problem()].concat();
+                Err(LoadError::new(Source::clone(&source), errors).with_warnings(warnings))
+            }
+        }
+    };
+    cells.iter().map(read).collect()
+}
+
+/// Applies `settings` to a document and returns its scenario and content hash. `problems` are the
+/// errors found so far; warnings are appended to `warnings`.
+fn read_cell<'i>(
+    name: &str,
+    mut document: Spanned<DeTable<'i>>,
+    settings: &[Assignment<'i>],
+    names: &Names,
+    source: &Source,
+    (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
+) -> Result<LoadedCell, Vec<Problem>> {
+    for setting in settings {
+        problems.extend(setting.apply(document.get_mut()).err());
+        problems.extend(respell(document.get_mut(), names));
+    }
+    crate::subject_form::spell_scalars(document.get_mut());
+    let whole = document.clone();
+    // A reproducer stays readable after its engine has dropped a knob, or has narrowed its range.
+    let is_reproducer = document.get_ref().contains_key("repro");
+    let knobs = crate::knobs::take_values(
+        document.get_mut(),
+        if is_reproducer {
+            warnings
+        } else {
+            &mut problems
+        },
+    );
+    let (errors, unmatched) = validate_keys::check_with_warnings(document.get_ref(), names, source);
+    problems.extend(errors);
+    warnings.extend(unmatched);
+    if problems.is_empty() {
+        let mut lowered = document;
+        let layers = Layers::lower(lowered.get_mut()).map_err(|error| vec![error])?;
+        let file = deserialize_file(lowered).map_err(|error| vec![error])?;
+        let clock_demands = lint::subject::clock_demands(&file, source);
+        let mut scenario = check::check_with_warnings(name, file, source, warnings)?;
+        layers.attach(&mut scenario.conditions, source);
+        let content_hash = content_hash(whole.get_ref(), &scenario);
+        scenario.own.extend(knobs);
+        if !is_reproducer {
+            let replicas = scenario.replicas().max();
+            warnings.extend(crate::knobs::absent_replicas(whole.get_ref(), replicas));
+        }
+        return Ok(LoadedCell {
+            scenario,
+            content_hash,
+            clock_demands,
+        });
+    }
+    if prune::prune(document.get_mut(), &problems)
+        && Layers::lower(document.get_mut()).is_ok()
+        && let Ok(file) = deserialize_file(document)
+    {
+        problems.extend(check::check_partly(name, file, source));
+    }
+    sort_by_position(&mut problems);
+    Err(problems)
+}
+
+/// The keys of `[repro]` that only inform the reader.
+pub(crate) const RECORDED_KEYS: [&str; 4] = ["exec", "server", "binary", "cpu"];
+
+pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
+    crate::sometimes::lower(document.get_mut())?;
+    let adaptive = document.get_mut().remove("adaptive");
+    let mut options = crate::knobs::lower_chances(document.get_mut())?;
+    let added = qualifiers::lift(document.get_mut())?;
+    // The recorded command is dropped here, so that no later code can run it.
+    if let Some(DeValue::Table(repro)) = document.get_mut().get_mut("repro").map(Spanned::get_mut) {
+        for key in RECORDED_KEYS {
+            repro.remove(key);
+        }
+    }
+    let span = document.span();
+    let mut file: FileForm =
+        deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
+    qualifiers::attach(&mut file, added)?;
+    if let Some(flag) = adaptive
+        && deserialize::<bool>(&flag)?
+    {
+        options.insert(
+            crate::internal::adaptive::MARK.to_owned(),
+            crate::value::Choice(Vec::new()),
+        );
+    }
+    if !options.is_empty() {
+        let empty = || Spanned::new(0..0, Default::default());
+        file.subject
+            .get_or_insert_with(empty)
+            .get_mut()
+            .own
+            .extend(options);
+    }
+    Ok(file)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,66 @@
+//! Tests of the kinds that have no released form.
+
+use super::*;
+use crate::internal::fault::Fault;
+
+#[test]
+fn mistakes_are_reported() {
+    let invoke = |keys| format!("[[step]]\ninvoke = {{ client = 'c1', key = 'x', {keys} }}\n");
+    let file = |body| format!("[workload]\n{body}\n");
+    for (body, message) in [
+        (
+            invoke("op = 'get', replica = 'r4'"),
+            "there is no replica `r4`",
+        ),
+        (
+            invoke("op = 'get', read = 'stale'"),
+            "`read` requires `replica`",
+        ),
+        (
+            invoke("op = 'get', replica = 'r1', staleness = '1s'"),
+            "requires a `stale` read",
+        ),
+        (
+            invoke("op = 'delete', replica = 'r1', read = 'stale'"),
+            "only for a `get`",
+        ),
+        (
+            file("[cluster]\nlearners = ['r3']"),
+            "`r3` is both a voter and a learner",
+        ),
+        (
+            file("[cluster]\nvoters = ['r1']\nlearners = ['r4']"),
+            "there is no replica `r4`",
+        ),
+        (
+            file("[[step]]\nstale-disk = 'leader'"),
+            "could exceed the fault budget",
+        ),
+        (
+            file("[[step]]\nstale-disk = 1\nkill = 1"),
+            "several actions: `stale-disk`, `kill`",
+        ),
+        (
+            file("[[step]]\nstale-disk = 1\nreconfigure = { add = 1 }"),
+            "several actions",
+        ),
+        (
+            file("[[step]]\nstale-disk = { replicas = 1, rate = '0%' }"),
+            "warning: the fault's `rate` is zero",
+        ),
+    ] {
+        assert_reports(&body, &[message]);
+    }
+}
+
+#[test]
+fn released_view_of_a_nemesis_fault_changes_no_member() {
+    let nemesis = "[workload]\n[nemesis]\nevery = '1s'\n[[nemesis.fault]]\nstale-disk = 1\n";
+    let plan = draw(&load_valid(nemesis), 3);
+    let fault = &plan.nemesis[0].fault;
+    assert!(matches!(fault, Fault::Reconfigure(change) if change.selectors().count() == 0));
+    assert_eq!(fault.kind(), "stale-disk");
+    assert!(!plan.follows_membership() && !plan.uses_operator());
+    let victims = crate::internal::fault::ReplicaTarget::Nodes(plan.outside_core().collect());
+    assert_eq!(fault.target(), Some(&victims));
+}
