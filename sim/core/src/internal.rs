@@ -1,5 +1,7 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+pub mod run;
+
 use synod_adapter::assumptions::Disks;
 use synod_adapter::internal::{DiskDetail, ImmediateDisk, MemoryOp};
 use synod_port::files::{DiskError, DiskOk, DiskOp};

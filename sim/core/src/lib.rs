@@ -65,9 +65,10 @@ mod panic_origin;
 pub mod ping;
 #[doc(hidden)]
 pub mod released;
-pub mod run;
 pub mod watchdog;
 pub mod world;
+
+pub use internal::run;
 
 #[cfg(test)]
 use synod_builtin as _;

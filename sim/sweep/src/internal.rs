@@ -1,5 +1,15 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+pub mod applicability;
+pub mod bench;
+pub mod explain;
+pub mod job;
+pub mod scenario_source;
+pub mod shrink;
+pub mod shrink_job;
+pub mod source;
+pub mod test_support;
+
 use std::fs;
 use std::path::Path;
 

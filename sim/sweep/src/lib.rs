@@ -60,15 +60,12 @@
 )]
 
 mod ablation;
-pub mod applicability;
 pub mod atomic_file;
 pub mod batch;
-pub mod bench;
 pub mod build;
 pub mod coordinator;
 mod entry_counts;
 pub mod evaluation;
-pub mod explain;
 pub mod github_log;
 pub mod golden;
 pub mod hunt;
@@ -76,7 +73,6 @@ pub mod injectable_bugs;
 #[doc(hidden)]
 pub mod internal;
 mod invocation;
-pub mod job;
 pub mod known_failures;
 mod known_logs;
 mod lost_run;
@@ -99,18 +95,16 @@ pub mod result_folder;
 pub mod results;
 pub mod retention;
 pub mod run_index;
-pub mod scenario_source;
 pub mod seeds;
 pub mod settings;
-pub mod shrink;
 pub mod shrink_failures;
-pub mod shrink_job;
 mod shrunk_cause;
-pub mod source;
-#[doc(hidden)]
-pub mod test_support;
 pub mod worker;
 pub mod worker_process;
+
+pub use internal::{
+    applicability, bench, explain, job, scenario_source, shrink, shrink_job, source, test_support,
+};
 
 #[cfg(test)]
 use synod_builtin as _;

@@ -5,7 +5,7 @@ use synod_builtin::paxos::Synod;
 use self::crash_plan::by_audits;
 use super::*;
 
-#[path = "../../../tests/runs/crash_plan.rs"]
+#[path = "../../../../tests/runs/crash_plan.rs"]
 mod crash_plan;
 
 #[test]

@@ -13,7 +13,7 @@ use crate::world::testing;
 
 mod background_faults;
 #[expect(dead_code, reason = "`tests/runs` uses the other defects")]
-#[path = "../../tests/runs/broken_engine.rs"]
+#[path = "../../../tests/runs/broken_engine.rs"]
 mod broken_engine;
 mod forks_and_branches;
 

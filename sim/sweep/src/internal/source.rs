@@ -270,14 +270,14 @@ pub(crate) fn fault_kinds_of_conditions(plan: &Plan) -> BTreeSet<&'static str> {
 
 /// Whether `subject` exposes every condition that the script waits for. If not, such a step ends
 /// immediately or times out, so later faults are mistimed and may have no effect.
-pub(super) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> bool {
+pub(crate) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> bool {
     plan.script
         .iter()
         .all(|step| is_client_visible(&step.verb, subject))
 }
 
 /// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
-pub(super) fn fault_can_affect(
+pub(crate) fn fault_can_affect(
     subject: Option<&dyn Subject>,
     plan: &Plan,
 ) -> impl Fn(&Fault) -> bool {
