@@ -10,6 +10,7 @@ mod files;
 mod fixed_limits;
 mod imports;
 mod kinds;
+mod released_types;
 mod reworded;
 mod source;
 
@@ -31,6 +32,7 @@ pub fn run(root: &Path) -> Result<()> {
                 problems.extend(engine_kinds::check(&source));
                 problems.extend(fixed_limits::check(&source));
                 problems.extend(imports::check(&source));
+                problems.extend(released_types::check(&source));
                 problems.extend(kinds.add(&source));
                 phrases.add(&source);
             }

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use synod_adapter::catalog;
-use synod_core::run::RunSpec;
-use synod_core::run::crash_points::{
+use synod_core::internal::run::RunSpec;
+use synod_core::internal::run::crash_points::{
     ALL_SUBSETS_UP_TO, CrashFailure, CrashSearchLimits, CrashSearchReport, WindowCoverage,
     crash_points,
 };
-use synod_core::run::final_verdict::required_failure;
+use synod_core::internal::run::final_verdict::required_failure;
 use synod_core::world::io_windows::IoWindow;
 use synod_reports::aliases::CHECKS;
 use synod_reports::fingerprint::untagged;
@@ -18,12 +18,12 @@ use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::internal::Invocation;
-use synod_sweep::job::{repro_metadata, run_spec};
+use synod_sweep::internal::job::{repro_metadata, run_spec};
+use synod_sweep::internal::scenario_source;
+use synod_sweep::internal::source::PlanSource;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::REPRO_FILE;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::{CheckScope, Settings, Target};
-use synod_sweep::source::PlanSource;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, json_document};
@@ -221,7 +221,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
         )));
     };
     let mut source = scenarios.into_source(settings)?;
-    let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
+    let drawn = source.load_plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = run_spec(settings, drawn);
     if catalog::find(&spec.subject).is_some_and(|subject| !subject.has_storage()) {
         return Err(CommandError::usage(format!(
@@ -253,7 +253,7 @@ fn write_reproducer(
     let folder = arguments.out.join(found.fingerprint());
     let path = folder.join(REPRO_FILE);
     let written = std::fs::create_dir_all(&folder)
-        .and_then(|()| write_atomically(&path, source.pin(&plan, &origin)));
+        .and_then(|()| write_atomically(&path, source.write_reproducer(&plan, &origin)));
     written.map_err(CommandError::unwritten(&path))?;
     let mut out = format!(
         "{}: {}\n",

@@ -7,7 +7,7 @@ use std::{fs, io};
 use synod_adapter::{FileName, server};
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
-use synod_core::run::{RunSpec, disk_images};
+use synod_core::internal::run::{RunSpec, disk_images};
 
 use crate::terminal::CommandError;
 

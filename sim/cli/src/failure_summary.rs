@@ -36,9 +36,9 @@ use synod_check::checkers::filter::EXPECTATION;
 use synod_check::reason::Involved;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_scenario::model::Scenario;
+use synod_scenario::internal::model::Scenario;
 use synod_sweep::internal::Invocation;
-use synod_sweep::job::JobReport;
+use synod_sweep::internal::job::JobReport;
 use synod_sweep::rerecord::typed_trace;
 
 pub(crate) use self::rows::shortened;

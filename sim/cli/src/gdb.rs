@@ -8,7 +8,7 @@ use synod_check::internal::FORK;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::{EventKind, EventRecord};
 use synod_core::internal::SteppedRun;
-use synod_core::run::RunSpec;
+use synod_core::internal::run::RunSpec;
 use synod_reports::record::RunRecord;
 
 use crate::failure_summary::is_replica;

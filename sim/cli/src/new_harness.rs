@@ -466,7 +466,7 @@ fn write(path: &Path, text: &str) -> Result<(), GenerateError> {
 mod tests {
     use super::*;
     use synod_core::known_names::names;
-    use synod_scenario::load::load_file;
+    use synod_scenario::internal::load::load_file;
 
     fn arguments(name: &str, output: PathBuf) -> NewHarnessArgs {
         NewHarnessArgs {

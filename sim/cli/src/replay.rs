@@ -10,22 +10,22 @@ use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
-use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
+use synod_core::internal::run::{Recording, RunDetails, RunSpec, run_in_detail};
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::internal::reach::is_reach_key;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
-use synod_scenario::plan::run_length;
+use synod_scenario::internal::plan::run_length;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
+use synod_sweep::internal::job::{DetailedReport, JobReport};
+use synod_sweep::internal::source::ReproMetadata;
 use synod_sweep::internal::{Invocation, report_html};
-use synod_sweep::job::{DetailedReport, JobReport};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
 use synod_sweep::result_folder::{EVENT_LOG_FILES, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE};
 use synod_sweep::settings::{Artifacts, Job};
-use synod_sweep::source::ReproMetadata;
 
 use crate::event_filter::EventFilter;
 use crate::failure_summary::{failure_summary, scenario_of};
@@ -248,7 +248,7 @@ fn try_run(
 
 fn spec_of(arguments: &ReplayArgs) -> Result<RunSpec, CommandError> {
     let (settings, mut source, target) = arguments.which.resolve(&arguments.run)?;
-    Ok(synod_sweep::job::run_spec(&settings, source.plan(&target)?).0)
+    Ok(synod_sweep::internal::job::run_spec(&settings, source.load_plan(&target)?).0)
 }
 
 /// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.
@@ -349,7 +349,7 @@ pub(crate) fn execute(
 ) -> Result<(ReplayedRun, TypedTrace), CommandError> {
     let (mut settings, mut source, target) = which.resolve(options)?;
     settings.shows_printed = shows_printed;
-    settings.length = run_length::length(&source.plan(&target)?.plan.end);
+    settings.length = run_length::length(&source.load_plan(&target)?.plan.end);
     let mut place = work.executor(source.as_mut()).map_err(HarnessError)?;
     // An in-process run never polls for interrupts, so keep the default Ctrl-C handler.
     let halt = if work.in_process {

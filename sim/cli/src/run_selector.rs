@@ -6,19 +6,19 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
-use synod_core::run::{RunDetails, RunSpec, run_in_detail};
+use synod_core::internal::run::{RunDetails, RunSpec, run_in_detail};
 use synod_reports::aliases::CHECKS;
 use synod_reports::record::{NO_DIGEST, RunRecord};
-use synod_scenario::library::split_cell;
-use synod_scenario::plan::run_length;
+use synod_scenario::internal::library::split_cell;
+use synod_scenario::internal::plan::run_length;
+use synod_sweep::internal::job::{repro_metadata, run_spec};
+use synod_sweep::internal::scenario_source;
+use synod_sweep::internal::shrink::trial_runner::TargetFailure;
+use synod_sweep::internal::source::{PlanSource, ReproMetadata};
 use synod_sweep::internal::target_failure;
-use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::memory_limit;
 use synod_sweep::result_folder::REPRO_FILE;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::shrink::trial_runner::TargetFailure;
-use synod_sweep::source::{PlanSource, ReproMetadata};
 
 use crate::exit;
 use crate::options::{RunOptions, jobs};
@@ -122,7 +122,7 @@ impl RunSelector {
         let found = self
             .resolve(options)
             .and_then(|(settings, mut source, target)| {
-                let drawn = source.plan(&target)?;
+                let drawn = source.load_plan(&target)?;
                 Ok((settings, drawn))
             });
         let (settings, drawn) = found.map_err(|message| fail(exit::USAGE, &message))?;

@@ -1,6 +1,6 @@
 //! Prints the scenario warnings of a command that runs scenarios.
 
-use synod_sweep::scenario_source::{SelectedScenarios, SourceError};
+use synod_sweep::internal::scenario_source::{SelectedScenarios, SourceError};
 use synod_sweep::settings::Settings;
 
 use crate::terminal::{own_command, warn};

@@ -15,7 +15,7 @@ use synod_reports::table::count;
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_reports::verdict::{Status, SweepVerdict};
 use synod_reports::{github, markdown, text};
-use synod_scenario::library::split_cell;
+use synod_scenario::internal::library::split_cell;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::internal::{PARTLY_SHRUNK_FILE, duplicates};
 use synod_sweep::outputs::OutputGuard;
@@ -282,8 +282,8 @@ pub(super) fn describe_entries(file: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use synod_sweep::internal::test_support::{Behaviour, info, sweep_into};
     use synod_sweep::seeds::Seeds;
-    use synod_sweep::test_support::{Behaviour, info, sweep_into};
 
     #[test]
     fn replay_arguments_include_the_options_of_the_sweep() {

@@ -13,7 +13,7 @@ use indicatif::ProgressBar;
 use synod_adapter::catalog::default_subject;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
-use synod_core::run;
+use synod_core::internal::run;
 use synod_reports::aliases::{CHECKS, KEYS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::internal::reach;
@@ -25,6 +25,8 @@ use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
 use synod_sweep::internal::Invocation;
+use synod_sweep::internal::scenario_source::SelectedScenarios;
+use synod_sweep::internal::shrink_job::event_budget;
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -32,10 +34,8 @@ use synod_sweep::result_folder::{self, JUNIT_FILE, ResultFolder, RunInfo, overvi
 use synod_sweep::results::results;
 use synod_sweep::retention;
 use synod_sweep::run_index::RunIndex;
-use synod_sweep::scenario_source::SelectedScenarios;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
 use synod_sweep::shrink_failures::{ShrinkProgress, shrink_failures_with_progress};
-use synod_sweep::shrink_job::event_budget;
 
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;

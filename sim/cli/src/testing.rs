@@ -11,11 +11,11 @@ use synod_reports::aliases::{CHECKS, SCENARIOS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::internal::command;
 use synod_sweep::github_log::escape_workflow_commands;
-use synod_sweep::job::{DetailedReport, execute_in_detail};
-use synod_sweep::scenario_source::SelectedScenarios;
+use synod_sweep::internal::job::{DetailedReport, execute_in_detail};
+use synod_sweep::internal::scenario_source::SelectedScenarios;
+use synod_sweep::internal::shrink_job::event_budget;
+use synod_sweep::internal::source::{PlanSource, Selection};
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shrink_job::event_budget;
-use synod_sweep::source::{PlanSource, Selection};
 
 use crate::exit;
 use crate::failure_summary::failure_summary;

@@ -144,9 +144,9 @@ mod tests {
 
     use synod_builtin::abd::Abd;
     use synod_check::checkers::filter::CheckFilter;
+    use synod_sweep::internal::test_support::info;
     use synod_sweep::seeds::Seeds;
     use synod_sweep::settings::CheckScope;
-    use synod_sweep::test_support::info;
 
     #[test]
     fn sweep_key_names_the_scenarios() {

@@ -147,8 +147,8 @@ mod tests {
     use synod_reports::summary::ScenarioRequirements;
 
     use super::*;
+    use synod_sweep::internal::test_support::{Behaviour, info, read_results, sweep_into};
     use synod_sweep::seeds::Seeds;
-    use synod_sweep::test_support::{Behaviour, info, read_results, sweep_into};
 
     #[test]
     fn each_distinct_failure_gets_a_report() {

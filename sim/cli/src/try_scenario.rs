@@ -12,10 +12,10 @@ use synod_reports::table::{self, count, grouped};
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate_with_conditions};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
-use synod_sweep::scenario_source;
+use synod_sweep::internal::scenario_source;
+use synod_sweep::internal::source::{self, Selection};
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::source::{self, Selection};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
@@ -169,7 +169,7 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, CommandError> {
             let mut source = scenario_source::open(&settings)?;
             let plans = (seeds.start..seeds.end).take(SAMPLED_PLANS).map(|seed| {
                 let target = Target::Scenario(scenario.clone(), seed);
-                Ok(source.plan(&target)?.plan)
+                Ok(source.load_plan(&target)?.plan)
             });
             source::ineffective_fault_kinds(
                 &plans.collect::<Result<Vec<_>, CommandError>>()?,

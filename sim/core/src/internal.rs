@@ -2,23 +2,32 @@
 
 pub mod run;
 
+use std::sync::Arc;
+
 use synod_adapter::assumptions::Disks;
 use synod_adapter::internal::{DiskDetail, ImmediateDisk, MemoryOp};
+use synod_adapter::process::{Setup, Subject};
+use synod_check::trace::observer::Observer;
 use synod_port::files::{DiskError, DiskOk, DiskOp};
-use synod_scenario::choices::{FaultSite, SeededSource};
+use synod_scenario::choices::{DecisionSource, FaultSite, SeededSource};
+use synod_scenario::internal::plan::Plan;
 
-use crate::run::final_verdict::{self, FinalOutcome, Rerun};
-pub use crate::run::stepping::SteppedRun;
-use crate::run::{RunDetails, RunOutcome, RunSpec};
+pub use crate::internal::run::stepping::SteppedRun;
 use crate::world::disk::{DeviceOutcome, Disk};
+pub use crate::world::expectation_text::describe as describe_expectation;
+pub use crate::world::network::partition::links_cut_by;
+pub use crate::world::script_cursor::expectations::is_observable;
+use crate::world::world::World;
 
-/// As [`final_verdict::decide`], with the details of the first execution.
-pub fn decide_in_detail(
-    spec: &RunSpec,
-    rerun: Rerun,
-    execute: &mut dyn FnMut(&RunSpec, &mut RunDetails) -> RunOutcome,
-) -> (FinalOutcome, RunDetails) {
-    final_verdict::decide_in_detail(spec, rerun, execute)
+/// Creates the world of `plan`, before its first event.
+pub fn start_world<O: Observer>(
+    plan: Arc<Plan>,
+    subject: &'static dyn Subject,
+    setup: Setup,
+    choices: Box<dyn DecisionSource>,
+    observer: O,
+) -> World<O> {
+    World::start(plan, subject, setup, choices, observer)
 }
 
 /// The simulated disk of a Linux machine, outside a simulation.

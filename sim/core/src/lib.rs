@@ -68,7 +68,7 @@ pub mod released;
 pub mod watchdog;
 pub mod world;
 
-pub use internal::run;
+pub use released::wrappers::paths::run;
 
 #[cfg(test)]
 use synod_builtin as _;

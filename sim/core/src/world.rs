@@ -65,6 +65,8 @@ pub mod disk;
 mod disk_io;
 mod environment;
 pub mod event_queue;
+#[doc(hidden)]
+pub(crate) mod expectation_text;
 mod fault_counts;
 mod faults;
 pub(crate) mod fencing_audit;
@@ -79,7 +81,7 @@ mod locks;
 mod lost_data;
 mod machine;
 mod nemesis;
-mod network;
+pub(crate) mod network;
 pub mod operator;
 mod outbox;
 mod overrides;
@@ -90,8 +92,6 @@ pub(crate) mod recovery_audit;
 pub(crate) mod replica_audit;
 mod scheduled_event;
 pub mod script_cursor;
-#[doc(hidden)]
-pub mod script_messages;
 mod simulation;
 mod storage_checks;
 mod targets;
@@ -104,8 +104,8 @@ mod triggers;
 pub mod world;
 
 // A runner of real processes uses these, so that a plan means the same there.
+pub use crate::released::wrappers::{links_cut_by, paths::script_messages};
 pub use clients::workload::{Keys, OperationTemplate};
-pub use network::partition::links_cut_by;
 
 /// Builds a view from the fields of the same names in `$owner`. Those after `mut` are mutable.
 macro_rules! lend {

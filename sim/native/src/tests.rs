@@ -20,7 +20,7 @@ use std::time::Duration;
 use synod_adapter::Disks;
 use synod_core::internal::LinuxDisk;
 use synod_scenario::choices::{FaultSite, SeededSource};
-use synod_scenario::fault::UnsyncedSurvival;
+use synod_scenario::internal::fault::UnsyncedSurvival;
 
 use crate::kernel::fs::DATA;
 use crate::kernel::platform::Program;

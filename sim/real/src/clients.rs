@@ -15,7 +15,7 @@ use synod_host::{CallError, ClientSettings};
 use synod_kv::{Command, Condition, Operation, Response};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_scenario::choices::{DecisionSource, SeededSource, StreamKey, Topic};
-use synod_scenario::plan::{Plan, Verb, Workload};
+use synod_scenario::internal::plan::{Plan, Verb, Workload};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
@@ -78,7 +78,7 @@ impl Clients {
         Ok(Arc::new(Self {
             connections,
             workload: plan.workload.clone(),
-            keys: Keys::of(plan),
+            keys: Keys::from(plan),
             started: Instant::now(),
             shared,
         }))

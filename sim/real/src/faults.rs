@@ -5,17 +5,16 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_core::world::links_cut_by;
+use synod_core::internal::links_cut_by;
 use synod_host::{Admin, AdminError, AdminSettings};
-use synod_scenario::fault::{
-    Fault, LinkFault, MessageFault, Partition, Reconfiguration, ReplicaTarget,
-};
-use synod_scenario::plan::{HealScope, Plan};
+use synod_scenario::internal::fault::{Fault, Partition, ReplicaTarget};
+use synod_scenario::internal::plan::{HealScope, Plan};
 
 use crate::machines::{Condition, Machine, lock, name};
 use crate::monitor::View;
 use crate::operator::{Goal, can_lose};
 use crate::proxy::{Link, LinkState, Network};
+use crate::script::duration;
 use crate::{Result, support};
 
 /// One lasting effect of a fault.
@@ -94,6 +93,7 @@ impl Faults<'_> {
                 .collect(),
             ReplicaTarget::Acknowledgers(_)
             | ReplicaTarget::Laggards(_)
+            | ReplicaTarget::Triggered
             | ReplicaTarget::LastHolder => Vec::new(),
         }
     }
@@ -112,40 +112,31 @@ impl Faults<'_> {
             .map(|target| self.resolve(target))
             .unwrap_or_default();
         let each = |effect: fn(Node) -> Effect| nodes.iter().copied().map(effect).collect();
-        let effects: Vec<_> = match fault {
-            Fault::Partition(partition) => self.cut(partition),
-            Fault::Links {
-                from,
-                to,
-                fault: LinkFault::Clog,
-            } => self.links(from, to).map(Effect::Cut).collect(),
-            Fault::Links {
-                from,
-                to,
-                fault: LinkFault::Slow(by),
-            } => self.delay(from, to, by.0),
-            Fault::Messages {
-                aim,
-                fault: MessageFault::Delay(by),
-            } => self.delay(&aim.from, &aim.to, by.0),
-            Fault::Kill { .. } | Fault::PowerLoss { .. } => each(Effect::Down),
-            Fault::Pause(_) | Fault::Suspend(_) => each(Effect::Paused),
-            Fault::DiskFull(_) if !lock(&self.machines).iter().all(Machine::can_fill) => {
+        let effects: Vec<_> = match fault.kind() {
+            "partition" => self.cut(&fault.spec.get("partition")),
+            "clog" => self.links(fault).map(Effect::Cut).collect(),
+            "slow-link" | "delay" => {
+                let delay = |link| Effect::Delay(link, duration(fault.spec.get("by")));
+                self.links(fault).map(delay).collect()
+            }
+            "kill" | "power-loss" => each(Effect::Down),
+            "pause" => each(Effect::Paused),
+            "disk-full" if !lock(&self.machines).iter().all(Machine::can_fill) => {
                 return Ok(Some(
                     "mounting a small disk needs Linux and `unshare --map-root-user --mount`",
                 ));
             }
-            Fault::DiskFull(_) => each(Effect::Full),
-            Fault::DiskLoss(_) if !self.wipe(&nodes)? => {
+            "disk-full" => each(Effect::Full),
+            "disk-loss" if !self.wipe(&nodes)? => {
                 return Ok(Some("no majority would keep its disk"));
             }
-            Fault::DiskLoss(_) => each(Effect::Down),
-            command => {
-                self.command(command, nodes.clone());
+            "disk-loss" => each(Effect::Down),
+            _ => {
+                self.command(fault, nodes.clone());
                 Vec::new()
             }
         };
-        let is_lasting = matches!(fault, Fault::Partition(_)) || fault.target().is_some();
+        let is_lasting = fault.kind() == "partition" || fault.target().is_some();
         *self.injected.entry(fault.kind()).or_default() +=
             u64::from(!is_lasting || !effects.is_empty() || !nodes.is_empty());
         let until = hold.map(|hold| Instant::now() + hold);
@@ -212,18 +203,8 @@ impl Faults<'_> {
         links.into_iter().map(Effect::Cut).collect()
     }
 
-    fn delay(&mut self, from: &ReplicaTarget, to: &ReplicaTarget, nanos: u64) -> Vec<Effect> {
-        self.links(from, to)
-            .map(|link| Effect::Delay(link, Duration::from_nanos(nanos)))
-            .collect()
-    }
-
-    fn links(
-        &mut self,
-        from: &ReplicaTarget,
-        to: &ReplicaTarget,
-    ) -> impl Iterator<Item = Link> + use<> {
-        let (senders, receivers) = (self.resolve(from), self.resolve(to));
+    fn links(&mut self, fault: &Fault) -> impl Iterator<Item = Link> + use<> {
+        let [senders, receivers] = ["from", "to"].map(|end| self.resolve(&fault.spec.get(end)));
         senders.into_iter().flat_map(move |from| {
             receivers
                 .clone()
@@ -247,24 +228,24 @@ impl Faults<'_> {
     /// Starts an operator's command. As in the simulator, the cluster may ignore or refuse it.
     fn command(&mut self, fault: &Fault, nodes: Vec<Node>) {
         let address = |node: Node| lock(&self.machines)[usize::from(node.0)].address.clone();
-        match fault {
-            Fault::Reconfigure(change) => {
-                let goal = self.goal(change);
+        match fault.kind() {
+            "reconfigure" => {
+                let goal = self.goal(fault);
                 let _ = self.goals.send(goal);
             }
-            Fault::Replace(_) => drop(self.goals.send(Goal {
+            "replace" => drop(self.goals.send(Goal {
                 wipe: nodes,
                 ..Goal::default()
             })),
-            Fault::Campaign(_) => nodes
+            "campaign" => nodes
                 .into_iter()
                 .map(address)
                 .for_each(|it| self.ask(move |admin| admin.campaign(&it))),
-            Fault::Snapshot(_) => nodes
+            "snapshot" => nodes
                 .into_iter()
                 .map(address)
                 .for_each(|it| self.ask(move |admin| admin.snapshot(&it))),
-            Fault::RaiseVersion(_) => self.ask(Admin::raise_version),
+            "raise-version" => self.ask(Admin::raise_version),
             _ => {
                 let leader = lock(&self.view).leader;
                 if let Some(target) = nodes.into_iter().find(|node| Some(*node) != leader) {
@@ -274,15 +255,15 @@ impl Faults<'_> {
         }
     }
 
-    fn goal(&mut self, change: &Reconfiguration) -> Goal {
-        let mut resolve = |target: &Option<_>| Some(self.resolve(target.as_ref()?));
+    fn goal(&mut self, change: &Fault) -> Goal {
+        let mut resolve = |key| Some(self.resolve(&change.spec.get::<Option<_>>(key)?));
         Goal {
-            voters: resolve(&change.voters),
-            learners: resolve(&change.learners),
-            add: resolve(&change.add).unwrap_or_default(),
-            remove: resolve(&change.remove).unwrap_or_default(),
+            voters: resolve("voters"),
+            learners: resolve("learners"),
+            add: resolve("add").unwrap_or_default(),
+            remove: resolve("remove").unwrap_or_default(),
             wipe: Vec::new(),
-            force: change.force,
+            force: change.spec.get("force"),
         }
     }
 

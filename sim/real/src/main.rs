@@ -29,10 +29,9 @@ use machines::Server;
 use report::Report;
 use synod_builtin as _;
 use synod_engine::bugs::Bug;
-use synod_scenario::fault::Fault;
-use synod_scenario::library;
-use synod_scenario::plan::Plan;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::internal::library;
+use synod_scenario::internal::plan::Plan;
+use synod_scenario::internal::plan::draw::draw;
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
@@ -84,10 +83,7 @@ fn main() -> ExitCode {
 impl Arguments {
     fn run(&self) -> Result<u8> {
         let (server, plans) = (self.server()?, self.plans()?);
-        let fills_disks = |plan: &Plan| {
-            plan.faults()
-                .any(|fault| matches!(fault, Fault::DiskFull(_)))
-        };
+        let fills_disks = |plan: &Plan| plan.faults().any(|fault| fault.kind() == "disk-full");
         if plans.iter().any(fills_disks) {
             disks::enter_mount_namespace();
         }

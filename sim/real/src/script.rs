@@ -7,12 +7,12 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 use synod_adapter::workload::OpaqueCall;
 use synod_check::trace::event::Outcome;
-use synod_core::world::script_messages::{describe, describe_outcome, describe_permitted};
+use synod_core::internal::describe_expectation;
+use synod_core::world::script_messages::{describe_outcome, describe_permitted};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::kinds::Trait;
-use synod_scenario::plan::script::{Script, WrittenStep};
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Step, Verb, When};
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::plan::{Expectation, ExpectedOutcome, Step, Verb, When};
 
 use crate::clients::Clients;
 use crate::faults::Effect;
@@ -34,24 +34,14 @@ impl Run<'_> {
     /// later expectations are left out too.
     pub fn run_script(&mut self) -> Result<Option<String>> {
         let mut is_faithful = true;
-        let script = Script::of(&self.faults.plan.script);
+        let plan = self.faults.plan;
         // A real cluster has raised its version at the start, which is the only other setup.
-        if script
-            .setup
-            .iter()
-            .any(|it| it.definition().has(Trait::Membership))
-        {
+        if plan.setup.iter().any(|it| it.has(Trait::Membership)) {
             self.faults
                 .leave_out("`cluster.learners`: only the simulator has it".to_owned());
             is_faithful = false;
         }
-        for WrittenStep {
-            first: Step { when, line, .. },
-            verb,
-            route,
-            ..
-        } in script.steps
-        {
+        for Step { when, line, verb } in &plan.script {
             let start = match *when {
                 When::Next => Duration::ZERO,
                 When::After(span) => self.now() + duration(span),
@@ -76,7 +66,7 @@ impl Run<'_> {
                     Some("the server has no workload of a user's own"),
                     None,
                 ),
-                _ if route.is_some() => (
+                Verb::Invoke { route: Some(_), .. } => (
                     "invoke.replica",
                     Some("only the simulator has it"),
                     self.step(verb)?,
@@ -142,7 +132,10 @@ impl Run<'_> {
                 let wanted = throughout.is_none();
                 if self.wait_until(end, |run| run.holds(what, index) == wanted)? != wanted {
                     let seen = self.observe(what, index)?;
-                    return Ok(Some(format!("expected {}; {seen}", describe(what))));
+                    return Ok(Some(format!(
+                        "expected {}; {seen}",
+                        describe_expectation(what)
+                    )));
                 }
             }
             Verb::Inject { .. } => {}

@@ -1,8 +1,8 @@
 //! Names the parts of a plan that real processes cannot reproduce.
 
-use synod_scenario::fault::{CrashTiming, Fault, MessageFault, ReplicaTarget};
-use synod_scenario::internal::is_triggered;
-use synod_scenario::plan::{Clock, Plan};
+use synod_scenario::internal::fault::{CrashTiming, Fault, ReplicaTarget};
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::plan::{Clock, Plan};
 
 /// Returns why the runner cannot inject `fault`, if it cannot.
 pub fn obstacle(fault: &Fault) -> Option<&'static str> {
@@ -12,34 +12,25 @@ pub fn obstacle(fault: &Fault) -> Option<&'static str> {
     if fault.any_target(is_hidden_role) {
         return Some("its role needs the engine's messages or files");
     }
-    match fault {
-        Fault::Messages {
-            aim,
-            fault: MessageFault::Delay(_),
-        } if aim.kinds.is_empty() && aim.nth.is_none() => None,
-        Fault::Messages { .. } => Some("the proxy sees a TCP stream, and not single messages"),
-        Fault::Reconfigure(_) if fault.kind() != "reconfigure" => Some("only the simulator has it"),
-        Fault::Partition(_)
-        | Fault::Links { .. }
-        | Fault::Kill { .. }
-        | Fault::PowerLoss { .. }
-        | Fault::Pause(_)
-        | Fault::Suspend(_)
-        | Fault::DiskFull(_)
-        | Fault::DiskLoss(_)
-        | Fault::Campaign(_)
-        | Fault::Snapshot(_)
-        | Fault::Transfer(_)
-        | Fault::RaiseVersion(_)
-        | Fault::Reconfigure(_)
-        | Fault::Replace(_) => None,
-        Fault::Upgrade(_) | Fault::Rollback(_) => Some("there is only one build of the server"),
-        _ => Some("the runner has no control over this part of a real machine"),
+    let selects_all =
+        fault.message_kinds().is_empty() && fault.spec.get::<Option<u32>>("nth").is_none();
+    match fault.kind() {
+        "delay" if selects_all => None,
+        "partition" | "clog" | "slow-link" | "kill" | "power-loss" | "pause" | "disk-full"
+        | "disk-loss" | "campaign" | "snapshot" | "transfer" | "raise-version" | "reconfigure"
+        | "replace" => None,
+        _ if fault.has(Trait::Network) => {
+            Some("the proxy sees a TCP stream, and not single messages")
+        }
+        "upgrade" | "rollback" => Some("there is only one build of the server"),
+        _ => Some("only the simulator has it"),
     }
 }
 
 pub const fn is_hidden_role(target: &ReplicaTarget) -> bool {
-    target.needs_accept_tracking() || target.needs_storage_inspection() || is_triggered(target)
+    target.needs_accept_tracking()
+        || target.needs_storage_inspection()
+        || matches!(target, ReplicaTarget::Triggered)
 }
 
 /// Returns how the real run differs from the plan, apart from the faults that are left out.
@@ -48,27 +39,17 @@ pub fn approximations(plan: &Plan) -> Vec<String> {
         plan.faults()
             .any(|fault| obstacle(fault).is_none() && matches(fault))
     };
-    let in_recovery = |fault: &Fault| {
-        matches!(
-            fault,
-            Fault::Kill {
-                boundary: CrashTiming::InRecovery { .. },
-                ..
-            } | Fault::PowerLoss {
-                boundary: CrashTiming::InRecovery { .. },
-                ..
-            }
-        )
-    };
+    let in_recovery =
+        |fault: &Fault| matches!(fault.crash_timing(), Some(CrashTiming::InRecovery { .. }));
     let (network, workload) = (&plan.network, &plan.workload);
     let differences = [
         (
-            has(|it| matches!(it, Fault::PowerLoss { .. })),
+            has(|it| it.kind() == "power-loss"),
             "a power loss is a SIGKILL, so unsynced data survives",
         ),
         (has(in_recovery), "a crash in recovery is one SIGKILL"),
         (
-            has(|it| matches!(it, Fault::Suspend(_))),
+            has(|it| it.spec.get("suspended")),
             "a suspension is a SIGSTOP, so the clock keeps running",
         ),
         (
@@ -96,6 +77,7 @@ pub fn approximations(plan: &Plan) -> Vec<String> {
             plan.cluster.version.is_some() || !plan.cluster.knobs.own.is_empty(),
             "`cluster.version` and `[subject]` are ignored",
         ),
+        (!plan.knobs.is_empty(), "`[knobs]` is ignored"),
         (
             !plan.overrides.is_empty() || !plan.strikes.is_empty() || !plan.branches.is_empty(),
             "overrides, branches and crash points are ignored",

@@ -8,11 +8,11 @@ use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
 use crate::internal::form::{Core, FileForm, Maybe};
+use crate::internal::kinds::Trait;
 use crate::internal::model::{Scenario, Verb, is_unlimited};
 use crate::lint;
 use crate::overrides;
 use crate::problem::{Problem, Source, sort_by_position};
-use crate::select::ReplicaSelection;
 use crate::steps::{Extent, StepConverter};
 use crate::units::{Count, Time, show};
 use crate::value::{PerReplica, Ranged};
@@ -29,16 +29,11 @@ pub const ELECTION: (i64, i64) = (150_000_000, 300_000_000);
 /// The shortest scrub interval, in nanoseconds.
 const SCRUB_MIN: i64 = 1_000_000;
 
-/// Builds a scenario from a file whose individual values are valid.
+/// Builds a scenario from a file whose individual values are valid, and appends to `warnings`.
 ///
 /// # Errors
 /// Returns every violated constraint between keys.
-pub fn check(name: &str, file: FileForm, source: &Source) -> Result<Scenario, Vec<Problem>> {
-    check_with_warnings(name, file, source, &mut Vec::new())
-}
-
-/// As [`check`], and appends to `warnings`.
-pub(super) fn check_with_warnings(
+pub(super) fn check(
     name: &str,
     mut file: FileForm,
     source: &Source,
@@ -60,7 +55,8 @@ pub fn check_partly(name: &str, file: FileForm, source: &Source) -> Vec<Problem>
     checked(name, file, source, Extent::Part).1
 }
 
-fn checked(
+/// Returns the scenario without its invalid entries, and the errors.
+pub(crate) fn checked(
     name: &str,
     mut file: FileForm,
     source: &Source,
@@ -108,14 +104,17 @@ fn checked(
         Some(voters) => voters.get_ref().0.clone(),
         None => (0..converter.largest).map(Node).collect(),
     };
-    let steps = converter.steps_with_voters(std::mem::take(&mut file.step), &voters);
+    let setup = converter.setup(file.setup, &voters);
+    let steps = converter.script(file.step, &setup);
     let nemesis_place = file.nemesis.as_ref().map(Spanned::span);
     let nemesis = file
         .nemesis
         .take()
-        .and_then(|nemesis| converter.nemesis(nemesis));
+        .and_then(|nemesis| converter.random_faults(nemesis));
     let conditions = std::mem::take(&mut file.condition).into_iter();
     let conditions = conditions.map(|it| converter.condition(it)).collect();
+    let layers = file.layer.into_iter();
+    let layers = layers.map(|layer| converter.layer(layer)).collect();
     problems.append(&mut converter.problems);
     let largest = converter.largest;
     let mut overrides = Vec::new();
@@ -140,11 +139,14 @@ fn checked(
         why: file.why.map(Spanned::into_inner).unwrap_or_default(),
         weight: file.weight.map_or(1, Spanned::into_inner),
         swarm: file.swarm.is_some_and(Spanned::into_inner),
+        adaptive: file.adaptive,
         strategy: file.strategy,
         longer: file.longer.map_or(1, Spanned::into_inner),
         subject: subject.name,
         own: subject.own,
         cluster: file.cluster,
+        setup,
+        knobs: file.knobs,
         engine: file.engine,
         network: file.network,
         disk: file.disk,
@@ -153,12 +155,14 @@ fn checked(
         steps,
         nemesis,
         conditions,
+        layers,
         overrides,
         budget,
         heal: file.heal,
         checks: file.checks,
         end: file.end,
         repro: file.repro,
+        later_keys: String::new(),
     };
     let clean = problems.is_empty() && extent == Extent::Whole;
     check_phases(&scenario, nemesis_place, &mut problems);
@@ -396,16 +400,10 @@ fn check_fault_budget(scenario: &Scenario, source: &Source, problems: &mut Vec<P
         return;
     }
     let smallest = scenario.replicas().min();
-    let mut named = BTreeSet::new();
-    let mut damaged = false;
-    for fault in scenario.faults().filter(|fault| fault.destroys_data()) {
-        damaged = true;
-        fault.for_each_selection(&mut |select| {
-            if let ReplicaSelection::Nodes(nodes) = select {
-                named.extend(nodes.iter().copied());
-            }
-        });
-    }
+    let named = scenario.named_victims();
+    let damaged = scenario
+        .faults()
+        .any(|fault| fault.has(Trait::DestroysData));
     let core = scenario.heal.core.as_ref();
     let healed = match core.map(Spanned::get_ref) {
         None | Some(Core::Majority) => smallest / 2 + 1,

@@ -5,7 +5,7 @@ use std::ops::Range;
 use synod_adapter::workload::{OpaqueCall, OperationKind};
 use synod_linearizability::history::operation::{Action, Call, Text};
 
-use crate::internal::client_step_form::{ExpectForm, InvokeForm, LagForm, no_key};
+use crate::internal::client_step_form::{ExpectForm, InvokeForm, LagForm};
 use crate::internal::model::{Condition, Expect, Invoke};
 use crate::select::{CLIENTS_MAX, ReplicaSelection, client};
 use crate::steps::{Extent, StepConverter};
@@ -122,6 +122,7 @@ impl StepConverter<'_> {
         Some(Invoke {
             client,
             call: call?,
+            route: None,
             expect,
             background,
         })
@@ -133,7 +134,7 @@ impl StepConverter<'_> {
         form: &InvokeForm,
         place: &Range<usize>,
     ) -> Option<Call> {
-        let has_others = form.key != no_key() || form.old.is_some() || form.new.is_some();
+        let has_others = form.key.is_some() || form.old.is_some() || form.new.is_some();
         if let Some(text) = form.value.as_ref().filter(|_| !has_others) {
             return Some(OpaqueCall::Script(kind, text).to_call());
         }
@@ -157,7 +158,7 @@ impl StepConverter<'_> {
             new,
             ..
         } = form;
-        if key == no_key() && Action::KINDS.contains(&op.as_str()) {
+        if key.is_none() && Action::KINDS.contains(&op.as_str()) {
             let message = format!("`{op}` needs a `key`");
             self.report(
                 place.clone(),
@@ -198,7 +199,7 @@ impl StepConverter<'_> {
                 return None;
             }
         };
-        let key = text(&key);
+        let key = text(&key?);
         Some(Call { key, action })
     }
 }

@@ -6,7 +6,7 @@
 use toml::de::{DeTable, DeValue};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::internal::model::Scenario;
+use crate::internal::model::{Scenario, Verb};
 
 /// The top-level keys that cannot affect a run.
 const IGNORED_KEYS: [&str; 3] = ["title", "why", "extends"];
@@ -18,8 +18,14 @@ const IGNORED_KEYS: [&str; 3] = ["title", "why", "extends"];
 pub(super) fn content_hash(document: &DeTable<'_>, scenario: &Scenario) -> u64 {
     let mut text = String::new();
     write_table(&mut text, document, &IGNORED_KEYS);
+    // Result folders store this hash, in which a setup fault counts as line 0, and a route repeats its line.
+    let mut lines = vec![0; scenario.setup.len()];
     for step in &scenario.steps {
-        write_token(&mut text, 'l', &step.line.to_string());
+        let has_route = matches!(&step.verb, Verb::Invoke(invoke) if invoke.route.is_some());
+        lines.extend(vec![step.line; 1 + usize::from(has_route)]);
+    }
+    for line in lines {
+        write_token(&mut text, 'l', &line.to_string());
     }
     xxh3_64(text.as_bytes())
 }

@@ -23,6 +23,14 @@ pub fn deserialize<'a, T: Deserialize<'a>>(value: &'a Spanned<DeValue<'a>>) -> R
     T::deserialize(Node::Value(value)).map_err(|error| *error.or_at(value.span()).0)
 }
 
+/// Removes `key` from `table`, and returns its value.
+pub fn take<'i>(table: &mut Spanned<DeValue<'i>>, key: &str) -> Option<Spanned<DeValue<'i>>> {
+    match table.get_mut() {
+        DeValue::Table(table) => table.remove(key),
+        _ => None,
+    }
+}
+
 /// Returns the value if it is an integer.
 pub fn integer(value: &DeValue<'_>) -> Option<i128> {
     let number = value.as_integer()?;
@@ -280,13 +288,20 @@ mod tests {
     fn built_in_scenarios_have_the_same_values_and_spans_as_with_the_toml_crate() {
         for (name, text) in crate::embedded::files() {
             let mut document = DeTable::parse(text).unwrap();
-            document.get_mut().remove(crate::matrix::KEY);
-            document.get_mut().remove("adaptive");
-            document.get_mut().remove(crate::knobs::KEY);
+            // Serde does not read the faults, the matrix and the values of knobs.
+            for key in [
+                "matrix",
+                "knobs",
+                "cluster",
+                "step",
+                "nemesis",
+                "condition",
+                "layer",
+            ] {
+                document.get_mut().remove(key);
+            }
             crate::aliases::respell(document.get_mut(), &crate::test_names::names());
-            crate::layers::Layers::lower(document.get_mut()).unwrap();
-            crate::sometimes::lower(document.get_mut()).unwrap();
-            crate::qualifiers::lift(document.get_mut()).unwrap();
+
             let root = Spanned::new(document.span(), DeValue::Table(document.get_ref().clone()));
             let actual = deserialize::<FileForm>(&root).unwrap();
             let expected = FileForm::deserialize(toml::de::Deserializer::from(document)).unwrap();

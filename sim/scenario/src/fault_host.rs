@@ -42,7 +42,6 @@ pub type Deferred = Arc<dyn Fn(&mut dyn FaultHost) + Send + Sync>;
 /// A mechanism of the simulated world. One that names no replicas acts on [`FaultHost::targets`].
 /// One that destroys data spares the replicas that the fault budget needs.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 #[expect(
     missing_docs,
     reason = "each kind documents the operations that it uses"

@@ -7,11 +7,14 @@ use crate::internal::fault::{
     CrashTiming, Partition, ReleaseEvent, ReplicaTarget, UnsyncedSurvival,
 };
 use crate::internal::kinds::FaultKind;
-use crate::internal::{is_triggered, split_direction};
 use crate::units::{Unit, show_decimal};
 use crate::value::{Keyword, name};
 
 /// A fault without its trigger.
+///
+/// Invariant: two faults that print alike are equal, which the shrinker relies on when it reads a
+/// candidate back. `values` is therefore in the order of the kind's table, and has none of the kind's
+/// `unprinted_defaults`: `pause` with `suspended = false` has only the key `replicas`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FaultSpec {
     pub(crate) kind: &'static FaultKind,
@@ -100,16 +103,19 @@ impl FaultSpec {
         matches!(self.values[..], [(_, Value::Flag(false))])
     }
 
-    pub(crate) fn new(kind: &'static FaultKind, values: &[(&'static str, Option<Value>)]) -> Self {
-        let set = values
-            .iter()
-            .filter_map(|(key, value)| Some((*key, value.clone()?)));
-        Self {
-            kind,
-            values: set.collect(),
+    pub(crate) fn new(kind: &'static FaultKind, mut values: Vec<(&'static str, Value)>) -> Self {
+        if !kind.unprinted_defaults.is_empty() {
+            values.retain(|(key, value)| {
+                let is_default =
+                    *value == Value::Flag(false) || *value == Value::Text(String::new());
+                !(is_default && kind.unprinted_defaults.contains(key))
+            });
         }
+        values.sort_by_key(|(name, _)| kind.keys().iter().position(|key| key.name == *name));
+        Self { kind, values }
     }
 
+    #[inline]
     pub(crate) fn value(&self, key: &str) -> Option<&Value> {
         let entry = self.values.iter().find(|(name, _)| *name == key);
         entry.map(|(_, value)| value)
@@ -126,13 +132,9 @@ impl FaultSpec {
 
     /// Returns a copy in which `key` has `value`.
     pub(crate) fn with(&self, key: &'static str, value: &impl Field) -> Self {
-        let mut copy = self.without(key);
-        let index = self.values.iter().position(|(name, _)| *name == key);
-        let index = index.unwrap_or(copy.values.len());
-        if let Some(value) = value.to_value() {
-            copy.values.insert(index, (key, value));
-        }
-        copy
+        let mut values = self.without(key).values;
+        values.extend(value.to_value().map(|value| (key, value)));
+        Self::new(self.kind, values)
     }
 
     pub(crate) fn without(&self, key: &str) -> Self {
@@ -152,14 +154,9 @@ impl FaultSpec {
         for (key, value) in &self.values {
             match value {
                 Value::Replicas(who) => all.push((*key, who)),
-                Value::Partition(Partition::Groups(sides)) => {
-                    all.extend(
-                        split_direction(sides)
-                            .0
-                            .iter()
-                            .flat_map(|it| &it.replicas)
-                            .map(|who| (*key, who)),
-                    );
+                Value::Partition(Partition::Groups { sides, .. }) => {
+                    let members = sides.iter().flat_map(|side| &side.replicas);
+                    all.extend(members.map(|who| (*key, who)));
                 }
                 _ => {}
             }
@@ -189,11 +186,8 @@ impl FaultSpec {
 
 impl ReplicaTarget {
     /// Restricts the target to the remaining replicas. Returns `false` if it selects none of them.
-    #[doc(hidden)]
+
     pub fn restrict(&mut self, renumber: &Renumber<'_>) -> bool {
-        if is_triggered(self) {
-            return true;
-        }
         let (Self::Nodes(nodes) | Self::Acknowledgers(nodes) | Self::Laggards(nodes)) = self else {
             return true;
         };

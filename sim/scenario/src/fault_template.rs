@@ -1,17 +1,23 @@
 //! A written fault of any kind: the values that a seed can draw for each of its keys.
 
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use synod_adapter::process::Subject;
 use toml::Spanned;
-use toml::de::DeValue;
+use toml::de::{DeTable, DeValue};
 
-use crate::deserializer::deserialize;
-use crate::fault_form::{PartitionForm, WhenForm};
+use crate::deserializer::{deserialize, take};
 use crate::fault_spec::{Field, Value};
 use crate::internal::fault::CrashTiming;
-use crate::internal::kinds::FaultKind;
+use crate::internal::form::form;
+use crate::internal::kinds::{self, FaultKind, Trait};
 use crate::key_types::{Key, UnitInfo, ValueKind};
 use crate::message_kinds::MessageKinds;
+use crate::partition_form::PartitionForm;
 use crate::problem::Problem;
 use crate::select::{ReplicaSelection, SideMember};
+use crate::trigger::TriggerForm;
 use crate::units::{Count, Drift, Offset, Rate, Size, Time, Unit};
 use crate::value::{Choice, Ranged};
 
@@ -21,7 +27,7 @@ pub struct FaultTemplate {
     pub(crate) kind: &'static FaultKind,
     /// The keys that are set or have a default, in the order in which they are drawn.
     pub(crate) keys: Vec<(&'static str, Options)>,
-    pub(crate) when: Option<WhenForm>,
+    pub(crate) when: Option<TriggerForm>,
 }
 
 /// The possible values of a key.
@@ -36,8 +42,22 @@ pub(crate) enum Options {
     /// Equally likely values.
     Pick(Vec<Value>),
     Partition(PartitionForm),
-    /// The `boundary` of a crash, its number of crashes in recovery, and its `when`.
-    CrashPoint(Choice<CrashTiming>, Ranged<Count>, Option<WhenForm>),
+    CrashPoint(Box<CrashPointForm>),
+}
+
+form!(
+    /// The keys that set the point of a crash.
+    CrashPointForm {
+        #[serde(default)]
+        boundary: Choice<CrashTiming>,
+        #[serde(default = "one")]
+        deaths: Ranged<Count>,
+        when: Option<TriggerForm>,
+    }
+);
+
+pub(crate) fn one() -> Ranged<Count> {
+    Ranged::fixed(1)
 }
 
 impl<U: Unit> From<&Ranged<U>> for Options {
@@ -46,12 +66,6 @@ impl<U: Unit> From<&Ranged<U>> for Options {
             range: range.cast(),
             bare: U::BARE,
         }
-    }
-}
-
-impl From<&ReplicaSelection> for Options {
-    fn from(selection: &ReplicaSelection) -> Self {
-        Self::Replicas(selection.clone())
     }
 }
 
@@ -73,37 +87,89 @@ impl From<&String> for Options {
     }
 }
 
-type Toml<'i> = Spanned<DeValue<'i>>;
+pub(crate) type Toml<'i> = Spanned<DeValue<'i>>;
+
+/// Keys that together make one value, because the draw of one depends on the others. For example, a
+/// crash draws `deaths` only if it has drawn the `boundary` `in-recovery`.
+pub(crate) struct JointKeys {
+    /// The name of the value.
+    pub name: &'static str,
+    pub keys: &'static [Key],
+    /// Reads a table with those of `keys` that are written. A kind without a table gets its whole value.
+    pub read: fn(&Toml<'_>) -> Result<Options, Problem>,
+}
 
 impl FaultTemplate {
     /// Reads a fault from a validated `value`, and supplies the defaults that its keys document.
-    pub(crate) fn read(kind: &'static FaultKind, value: &Toml<'_>) -> Result<Self, Problem> {
-        let mut template = Self {
-            kind,
-            keys: Vec::new(),
-            when: None,
+    pub(crate) fn read(kind: &'static FaultKind, value: Toml<'_>) -> Result<Self, Problem> {
+        let span = value.span();
+        let mut table = match kind.keys().first() {
+            // A short form is the value of the first key: `pause = "r1"`, or `partition = "ring"`.
+            Some(first) if !value.get_ref().is_table() => {
+                let entry = (Spanned::new(span.clone(), first.name.into()), value);
+                Spanned::new(span, DeValue::Table(DeTable::from_iter([entry])))
+            }
+            _ => value,
         };
-        let table = value.get_ref().as_table();
-        for key in kind.keys() {
-            let short_form = (key.name == "replicas").then_some(value);
-            let written = table.map_or(short_form, |table| table.get(key.name));
-            match (written, key.literal_default()) {
-                (Some(when), _) if key.name == "when" => template.when = Some(deserialize(when)?),
-                (Some(value), _) => template.keys.push((key.name, read_key(key, value)?)),
-                (None, Some(default)) => {
-                    let default = DeValue::parse(&default).expect("a literal default is TOML");
-                    template.keys.push((key.name, read_key(key, &default)?));
+        let (mut keys, mut when) = (Vec::new(), None);
+        for key in kind.keys().iter().filter(|key| !kind.joins(key.name)) {
+            match take(&mut table, key.name) {
+                Some(trigger) if key.name == "when" => when = Some(deserialize(&trigger)?),
+                Some(value) => keys.push((key.name, read_key(key, &value)?)),
+                None if key.required => {
+                    let message = format!("missing field `{}`", key.name);
+                    return Err(Problem::from_message(&message));
                 }
-                (None, None) if key.required => {
-                    return Err(Problem::from_message(&format!(
-                        "missing field `{}`",
-                        key.name
-                    )));
-                }
-                (None, None) => {}
+                None => keys.extend(default_of(kind, key).map(|value| (key.name, value.clone()))),
             }
         }
-        Ok(template)
+        if let Some(joint) = &kind.joint {
+            keys.push((joint.name, (joint.read)(&table)?));
+        }
+        Ok(Self::new(kind, keys, when))
+    }
+
+    /// Creates a template from `keys` in the order of the kind's table.
+    pub(crate) fn new(
+        kind: &'static FaultKind,
+        mut keys: Vec<(&'static str, Options)>,
+        when: Option<TriggerForm>,
+    ) -> Self {
+        if let Some(first) = kind.drawn_first {
+            keys.sort_by_key(|(key, _)| *key != first);
+        }
+        Self { kind, keys, when }
+    }
+
+    /// Returns the key that selects this fault in a file, such as `power-loss`.
+    pub const fn name(&self) -> &'static str {
+        self.kind.key.name
+    }
+
+    /// Returns whether the fault's kind has the trait `wanted`.
+    pub const fn has(&self, wanted: Trait) -> bool {
+        self.kind.has(wanted)
+    }
+
+    /// Returns whether the fault is instantaneous and has no trigger, so that `hold` has no effect.
+    pub const fn is_instant(&self) -> bool {
+        self.has(Trait::Instantaneous) && self.when.is_none()
+    }
+
+    /// Returns whether `subject` takes the fault's kind.
+    pub fn is_supported_by(&self, subject: &dyn Subject) -> bool {
+        (self.kind.is_supported)(subject)
+    }
+
+    /// Names a capability that the fault needs and `subject` lacks.
+    pub fn missing_capability(&self, subject: &dyn Subject) -> Option<&'static str> {
+        (self.kind.lacks)(self, subject)
+    }
+
+    /// Returns whether some draw of the fault is outside the fault model of `subject`.
+    pub fn exceeds_model_of(&self, subject: &dyn Subject) -> bool {
+        let may_be = |flag: bool| self.may_be("detectable", &flag);
+        self.kind.exceeds_model_of(subject) && (may_be(false) || !may_be(true))
     }
 
     pub(crate) fn options(&self, key: &str) -> Option<&Options> {
@@ -124,7 +190,8 @@ impl FaultTemplate {
         }
     }
 
-    pub(crate) fn range(&self, key: &str) -> &Ranged<Count> {
+    /// Returns the quantities that a seed can draw for `key`, which must be set.
+    pub fn range(&self, key: &str) -> &Ranged<Count> {
         match self.options(key) {
             Some(Options::Range { range, .. }) => range,
             _ => panic!("`{:?}` has no quantity `{key}`", self.kind),
@@ -138,14 +205,17 @@ impl FaultTemplate {
         }
     }
 
-    pub(crate) fn has_trigger(&self) -> bool {
-        let crash = self.options("boundary");
-        self.when.is_some() || matches!(crash, Some(Options::CrashPoint(_, _, Some(_))))
+    /// Returns the trigger of the fault or of its crash.
+    pub(crate) fn trigger(&self) -> Option<&TriggerForm> {
+        match self.options("boundary") {
+            Some(Options::CrashPoint(crash)) => crash.when.as_ref(),
+            _ => self.when.as_ref(),
+        }
     }
 
-    pub(crate) fn crash_point(&self) -> (&Choice<CrashTiming>, &Ranged<Count>, Option<&WhenForm>) {
+    pub(crate) fn crash_point(&self) -> &CrashPointForm {
         match self.options("boundary") {
-            Some(Options::CrashPoint(boundary, deaths, when)) => (boundary, deaths, when.as_ref()),
+            Some(Options::CrashPoint(crash)) => crash,
             _ => panic!("`{:?}` is no crash", self.kind),
         }
     }
@@ -171,6 +241,22 @@ impl FaultTemplate {
         }
         all
     }
+}
+
+/// Returns the default that the documentation of `key` states as a TOML value.
+pub(crate) fn default_of(kind: &FaultKind, key: &Key) -> Option<&'static Options> {
+    static DEFAULTS: LazyLock<BTreeMap<(&str, &str), Options>> = LazyLock::new(|| {
+        let mut defaults = BTreeMap::new();
+        for kind in kinds::all() {
+            defaults.extend(kind.keys().iter().filter_map(|key| {
+                let value = DeValue::parse(key.literal_default()?).expect("a default is TOML");
+                let options = read_key(key, &value).expect("a default is valid");
+                Some(((kind.key.name, key.name), options))
+            }));
+        }
+        defaults
+    });
+    DEFAULTS.get(&(kind.key.name, key.name))
 }
 
 fn read_key(key: &Key, value: &Toml<'_>) -> Result<Options, Problem> {

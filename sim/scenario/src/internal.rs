@@ -1,7 +1,5 @@
-//! Items that only Synod's own crates use. They can change in any release.
-//!
-//! The released types of a plan cannot gain variants, so a newer value is stored as one that no
-//! older file can produce.
+//! The scenarios, plans and faults on which the simulator runs, and other items that only Synod's own
+//! crates use. They can change in any release, unless `released` also exports them.
 
 pub mod adaptive;
 pub mod client_step_form;
@@ -22,50 +20,14 @@ use synod_reports::aliases::SCENARIOS;
 pub use crate::fault_class::{FaultClass, class_of, is_within};
 pub use crate::fault_host::{ConsumerSettings, ConsumerStart, Traffic};
 use crate::internal::default_suite::DefaultSuite;
-use crate::internal::fault::{Partition, ReplicaTarget, Side};
 pub use crate::internal::kinds::consumed_feeds;
-pub use crate::knobs::{foreign_knob, is_knob_option, knob_values, offer_knobs, planned_knobs};
-pub use crate::observed_trigger::ObservedTrigger;
+pub use crate::knobs::{foreign_knob, knob_values, offer_knobs, planned_knobs};
 use crate::problem::{Problem, Source, Warning};
-use crate::select::ReplicaSelection;
+pub use crate::released::{later_keys::LATER_KEYS, view::View};
+pub use crate::{__internal_facade as facade, __internal_frozen as frozen};
 
 /// The default scenario of `crash-points` for a server. It is not in the default suite.
 pub const SERVER_CRASH_POINTS: &str = "servers/crash-points";
-
-/// The role `"triggered"` in a scenario.
-pub(crate) const TRIGGERED_SELECTION: ReplicaSelection = ReplicaSelection::Pick(Vec::new());
-
-/// The role `"triggered"` in a plan.
-pub const TRIGGERED: ReplicaTarget = ReplicaTarget::Laggards(Vec::new());
-
-/// Returns whether `target` is [`TRIGGERED`].
-#[must_use]
-pub const fn is_triggered(target: &ReplicaTarget) -> bool {
-    matches!(target, ReplicaTarget::Laggards(among) if among.is_empty())
-}
-
-/// Returns the last side of a one-way partition, which marks it as such.
-fn one_way_mark() -> Side {
-    Side {
-        replicas: vec![ReplicaTarget::Nodes(Vec::new())],
-        clients: Vec::new(),
-    }
-}
-
-/// Splits the `stored` sides of a partition into its real sides, and whether it is one-way.
-#[must_use]
-pub fn split_direction(stored: &[Side]) -> (&[Side], bool) {
-    match stored {
-        [_, _, mark] if *mark == one_way_mark() => (&stored[..2], true),
-        _ => (stored, false),
-    }
-}
-
-/// Reverses [`split_direction`].
-pub(crate) fn with_direction(mut sides: Vec<Side>, is_one_way: bool) -> Partition {
-    sides.extend(is_one_way.then(one_way_mark));
-    Partition::Groups(sides)
-}
 
 /// Returns whether the value of a `file` or `files` key is a pattern, and not a prefix.
 #[must_use]

@@ -183,10 +183,10 @@ impl Key {
     }
 
     /// Returns the default if it is a TOML value, which a remark in parentheses may follow.
-    pub(crate) fn literal_default(&self) -> Option<String> {
-        let default = self.description().default?;
-        let (literal, rest) = default.strip_prefix('`')?.split_once('`')?;
-        (rest.is_empty() || rest.starts_with(" (")).then(|| literal.to_owned())
+    pub(crate) fn literal_default(&self) -> Option<&'static str> {
+        let (_, default) = self.doc.split_once("\n Default: `")?;
+        let (literal, rest) = default.split_once('`')?;
+        (rest == "\n" || rest.starts_with("\n\n") || rest.starts_with(" (")).then_some(literal)
     }
 
     /// Splits [`doc`](Self::doc) into its parts, and joins wrapped lines.

@@ -1,100 +1,112 @@
-//! Layers: [conditions](crate::internal::conditions) whose faults follow each other in order.
+//! Layers: sequences of faults that only some seeds have.
 //!
-//! The released forms have no field for a layer. It is therefore validated as a condition, and gets the
-//! timing of its steps back afterwards.
+//! A layer is drawn as a [condition](crate::internal::conditions) is, but its faults follow each other in order.
 
 use std::ops::Range;
 
+use serde::Deserialize;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
 use synod_adapter::{Node, Subject};
 use toml::Spanned;
-use toml::de::{DeTable, DeValue};
 
 use crate::deserializer::deserialize;
-use crate::internal::conditions::{RandomCondition, occurs};
+use crate::fault_template::{FaultTemplate, Toml};
+use crate::internal::conditions::occurs;
 use crate::internal::fault::{Fault, Partition, ReplicaTarget};
-use crate::internal::model::Scenario;
+use crate::internal::form::{Maybe, form};
+use crate::internal::model::{NemesisFault, Scenario};
 use crate::internal::plan::TimedFault;
 use crate::internal::plan::faults::Targets;
 use crate::internal::plan::rng::{PlanKey, PlanRng};
-use crate::problem::{Problem, Source};
-use crate::qualifiers::tables;
+use crate::problem::Problem;
+use crate::step_form::{NemesisFaultForm, read_list, take_faults};
+use crate::steps::StepConverter;
 use crate::units::{Rate, Time};
 use crate::value::Ranged;
 
-/// The keys of a step that a fault of a condition lacks.
+/// A validated `[[layer]]`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StepTiming {
-    after: Option<Ranged<Time>>,
-    chance: Option<Ranged<Rate>>,
-    /// The span of the step's action, unless the step is inherited.
-    place: Option<Range<usize>>,
+pub struct Layer {
+    /// The share of seeds that have the layer.
+    pub chance: Ranged<Rate>,
+    pub steps: Vec<LayerStep>,
 }
 
-/// The timing of each layer of a file.
-pub(crate) struct Layers(Vec<Vec<StepTiming>>);
+/// A validated `[[layer.step]]`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LayerStep {
+    /// The fault and its duration. The weight is 1, or 0 if the engine does not take the fault.
+    pub entry: NemesisFault,
+    /// The delay from the start of the previous step.
+    pub after: Option<Ranged<Time>>,
+    /// The share of the layer's seeds that have the step. With `None`, the layer needs the step: for
+    /// example, a layer that starts with a `snapshot` has no fault at all in an engine without snapshots.
+    pub chance: Option<Ranged<Rate>>,
+    /// The span of the fault's name, unless the step is inherited.
+    pub place: Option<Range<usize>>,
+}
 
-impl Layers {
-    /// Turns the layers of `document` into its last conditions.
-    pub fn lower(document: &mut DeTable<'_>) -> Result<Self, Problem> {
-        let (mut timings, Some(mut layers)) = (Vec::new(), document.remove("layer")) else {
-            return Ok(Self(Vec::new()));
+form!(
+    /// A raw `[[layer]]`.
+    LayerForm {
+        chance: Ranged<Rate>,
+        #[serde(default)]
+        step: Vec<Spanned<LayerStepForm>>,
+    }
+);
+
+form!(
+    /// A raw `[[layer.step]]`. Validation requires exactly one fault.
+    LayerStepForm {
+        after: Option<Ranged<Time>>,
+        chance: Option<Ranged<Rate>>,
+        hold: Maybe<Ranged<Time>>,
+        #[serde(skip)]
+        faults: Vec<Spanned<FaultTemplate>>,
+    }
+);
+
+impl LayerForm {
+    pub(crate) fn read(table: &mut Toml<'_>) -> Result<Self, Problem> {
+        let read_step = |step: &mut Toml<'_>| {
+            Ok(LayerStepForm {
+                faults: take_faults(step)?,
+                ..deserialize(step)?
+            })
         };
-        let place = layers.span();
-        if let DeValue::Array(list) = layers.get_mut() {
-            for layer in list.iter_mut() {
-                timings.push(lower_layer(layer)?);
-            }
-        }
-        match (
-            document.get_mut("condition").map(Spanned::get_mut),
-            layers.get_ref(),
-        ) {
-            (Some(DeValue::Array(conditions)), DeValue::Array(list)) => {
-                list.iter().for_each(|layer| conditions.push(layer.clone()))
-            }
-            _ => _ = document.insert(Spanned::new(place, "condition".into()), layers),
-        }
-        Ok(Self(timings))
-    }
-
-    pub fn attach(self, conditions: &mut [RandomCondition], source: &Source) {
-        for (condition, steps) in conditions.iter_mut().rev().zip(self.0.into_iter().rev()) {
-            condition.steps = steps;
-            for step in &mut condition.steps {
-                step.place.take_if(|place| source.is_inherited(place));
-            }
-        }
+        Ok(Self {
+            step: read_list(table, "step", read_step)?,
+            ..deserialize(table)?
+        })
     }
 }
 
-fn lower_layer(layer: &mut Spanned<DeValue<'_>>) -> Result<Vec<StepTiming>, Problem> {
-    let (place, mut timing) = (layer.span(), Vec::new());
-    let DeValue::Table(layer) = layer.get_mut() else {
-        return Ok(timing);
-    };
-    for step in tables(layer, "step") {
-        timing.push(StepTiming {
-            after: step.remove("after").as_ref().map(deserialize).transpose()?,
-            chance: step
-                .remove("chance")
-                .as_ref()
-                .map(deserialize)
-                .transpose()?,
-            place: step
-                .keys()
-                .find(|key| key.get_ref() != "hold")
-                .map(Spanned::span),
-        });
+impl StepConverter<'_> {
+    /// Converts a layer, and omits its invalid steps.
+    pub(crate) fn layer(&mut self, form: Spanned<LayerForm>) -> Layer {
+        self.require_faults(form.get_ref().step.len(), form.span());
+        let LayerForm { chance, step } = form.into_inner();
+        let steps = Vec::from_iter(step.into_iter().filter_map(|step| self.layer_step(step)));
+        Layer { chance, steps }
     }
-    // A condition needs an interval, which a layer ignores.
-    let every = Spanned::new(place.clone(), DeValue::String("1ms".into()));
-    layer.insert(Spanned::new(place.clone(), "every".into()), every);
-    if let Some(steps) = layer.remove("step") {
-        layer.insert(Spanned::new(place, "fault".into()), steps);
+
+    fn layer_step(&mut self, form: Spanned<LayerStepForm>) -> Option<LayerStep> {
+        let (span, form) = (form.span(), form.into_inner());
+        let fault = form.faults.first();
+        let place = fault.map(|fault| self.source.key_span(fault.span(), fault.get_ref().name()));
+        let entry = NemesisFaultForm {
+            weight: None,
+            hold: form.hold,
+            faults: form.faults,
+        };
+        Some(LayerStep {
+            entry: self.optional_fault(Spanned::new(span, entry))?,
+            after: form.after,
+            chance: form.chance,
+            place: place.filter(|place| !self.source.is_inherited(place)),
+        })
     }
-    Ok(timing)
 }
 
 /// Warns about the steps that `subject` does not take. Inherited and built-in layers are written for any engine.
@@ -110,31 +122,28 @@ pub(crate) fn unsupported_steps(scenario: &Scenario, subject: &dyn Subject) -> V
         .beyond_contract
         .as_ref()
         .is_some_and(|flag| *flag.get_ref());
-    let steps = scenario
-        .conditions
-        .iter()
-        .flat_map(|layer| layer.faults.faults.iter().zip(&layer.steps));
+    let steps = scenario.layers.iter().flat_map(|layer| &layer.steps);
     steps
-        .filter_map(|(step, timing)| {
-            let (fault, name) = (step.fault.unqualified(), subject.name());
+        .filter_map(|step| {
+            let (fault, name) = (&step.entry.fault, subject.name());
             let title = match fault.missing_capability(subject) {
                 Some(missing) => format!("`{name}` lacks {missing}"),
                 None if !is_beyond && fault.exceeds_model_of(subject) => format!(
                     "`{name}` does not declare that it tolerates `{}`",
-                    fault.verb()
+                    fault.name()
                 ),
-                None if !(fault.definition().is_supported)(subject) => {
-                    format!("`{name}` does not support `{}`", fault.verb())
+                None if !fault.is_supported_by(subject) => {
+                    format!("`{name}` does not support `{}`", fault.name())
                 }
                 None => return None,
             };
-            let label = if step.weight == 0 && timing.chance.is_none() {
+            let label = if step.entry.weight == 0 && step.chance.is_none() {
                 "no seed has this layer"
             } else {
                 "no effect"
             };
             Some(Problem::at(
-                timing.place.clone()?,
+                step.place.clone()?,
                 title,
                 label,
                 "correct the step, or remove it",
@@ -145,7 +154,7 @@ pub(crate) fn unsupported_steps(scenario: &Scenario, subject: &dyn Subject) -> V
 
 /// Draws the faults of `layer`, numbered from `above + 1`. Each step has its own random stream.
 pub(crate) fn draw(
-    layer: &RandomCondition,
+    layer: &Layer,
     targets: &Targets<'_>,
     above: FaultNumber,
     dice: &mut PlanRng,
@@ -153,26 +162,21 @@ pub(crate) fn draw(
     let mut replicas = targets.all.to_vec();
     replicas.rotate_left(dice.stream(PlanKey::Replicas, 0).index(targets.all.len()));
     let (mut at, mut faults) = (Instant(0), Vec::new());
-    for (position, (step, timing)) in
-        (1..=above.numbers_above()).zip(layer.faults.faults.iter().zip(&layer.steps))
-    {
+    for (position, step) in (1..=above.numbers_above()).zip(&layer.steps) {
         let die = &mut dice.stream(PlanKey::NemesisFault, position.into());
-        at += timing
-            .after
-            .as_ref()
-            .map_or(Span(0), |after| die.span(after));
-        if step.weight > 0
-            && timing
+        at += step.after.as_ref().map_or(Span(0), |after| die.span(after));
+        if step.entry.weight > 0
+            && step
                 .chance
                 .as_ref()
                 .is_none_or(|chance| occurs(chance, die))
-            && let Some(mut fault) = targets.draw(&step.fault, die)
+            && let Some(mut fault) = targets.draw_fault(&step.entry.fault, die)
             && aim(&mut fault, &replicas)
         {
-            let hold = if step.fault.is_instant() {
+            let hold = if step.entry.fault.is_instant() {
                 Span(0)
             } else {
-                die.span(&step.hold)
+                die.span(&step.entry.hold)
             };
             faults.push(TimedFault {
                 number: FaultNumber(above.0 + position),
@@ -180,7 +184,7 @@ pub(crate) fn draw(
                 hold,
                 fault,
             });
-        } else if timing.chance.is_none() {
+        } else if step.chance.is_none() {
             return Vec::new();
         }
     }
@@ -191,7 +195,7 @@ pub(crate) fn draw(
 /// fault still has a target.
 fn aim(fault: &mut Fault, replicas: &[Node]) -> bool {
     let others = (1..).take(replicas.len() - 1).map(Node);
-    if let Fault::Partition(Partition::Groups(sides)) = fault.without_trigger_mut() {
+    if let Some(Partition::Groups { sides, .. }) = fault.partition_mut() {
         // A reproducer has one member of a side for each name.
         for side in sides {
             if let Some(index) = side
@@ -205,13 +209,10 @@ fn aim(fault: &mut Fault, replicas: &[Node]) -> bool {
                 );
             }
         }
-    } else if let Some(target @ ReplicaTarget::Others) = fault.without_trigger_mut().target_mut() {
+    } else if let Some(target @ ReplicaTarget::Others) = fault.target_mut() {
         *target = ReplicaTarget::Nodes(others.collect());
     }
-    let is_ordered = matches!(
-        fault.without_trigger(),
-        Fault::Partition(Partition::Cut { .. })
-    );
+    let is_ordered = matches!(fault.partition_mut(), Some(Partition::Cut { .. }));
     fault.restrict(&|nodes| {
         let mut nodes = Vec::from_iter(
             nodes

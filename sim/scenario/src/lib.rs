@@ -65,30 +65,25 @@ mod matrix;
 mod membership;
 pub mod message_kinds;
 pub mod names;
-mod observed_trigger;
 mod overrides;
+mod partition_form;
+mod planned_fault;
 pub mod problem;
 mod prune;
-mod qualifiers;
 #[doc(hidden)]
 pub mod released;
 pub mod schema;
 mod select;
-mod sometimes;
+mod step_form;
 mod steps;
 mod subject_form;
-mod trigger_count;
-mod triggers;
+mod trigger;
 pub mod units;
 mod validate_keys;
 pub mod value;
 mod workload;
 
-pub use internal::{
-    adaptive, client_step_form, conditions, default_suite, fault, form, kinds, library, load,
-    model, plan,
-};
-use released::{fault_form, message_fault_form, step_form};
+pub use released::paths::*;
 
 /// The path of this file as panic locations spell it. The simulator uses it to recognise its own
 /// panics.

@@ -5,13 +5,13 @@ mod tests;
 
 use synod_reports::aliases::KEYS;
 
-use crate::fault_form::ClientShare;
 use crate::internal::client_step_form::AllowedOutcome;
 use crate::internal::kinds::FAULT_KEYS;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE, STEP};
 use crate::names::{NameCategory, Names};
+use crate::partition_form::ClientShare;
 use crate::select::PARTITION_ROLES;
 use crate::units::{Count, Size, Time, Unit};
 

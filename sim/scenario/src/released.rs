@@ -1,12 +1,32 @@
-//! This crate's items under the paths that they had in `synod_sim` 0.1.0.
+//! The facade: the scenario, plan and fault types that releases have frozen, and their paths.
 //!
-//! Released programs use these paths, so an entry is never removed. A renamed item is listed
-//! with `as`.
+//! The simulator runs on the open types of [`internal`](crate::internal), which also document the fields. A
+//! released function converts its arguments with [`View`](view::View), calls the open function of the same
+//! name, and converts the result.
+//!
+//! This file lists the paths of `synod_sim` 0.1.0, and `paths` the later ones. An entry is never removed. A
+//! renamed item is listed with `as`.
 
-pub(crate) mod fault_form;
-pub(crate) mod fault_view;
-pub(crate) mod message_fault_form;
-pub(crate) mod step_form;
+mod draw;
+mod fault;
+mod fault_form;
+mod fault_host;
+mod form;
+mod form_keys;
+pub(crate) mod later_keys;
+mod load;
+mod model;
+pub(crate) mod paths;
+mod plan_view;
+mod step_form;
+mod targets;
+#[cfg(test)]
+mod tests;
+mod trigger;
+pub(crate) mod view;
+
+pub(crate) use fault_host::{START, StartHook};
+pub(crate) use later_keys::later_keys;
 
 use std::ops::Range;
 
@@ -16,10 +36,10 @@ use synod_adapter::time::Span;
 use synod_forward::{forward, modules};
 
 use crate::fault::{ReplicaTarget, Trigger};
-use crate::message_fault_form::MessageFilterForm;
-use crate::plan::rng::{PlanKey, PlanStream};
+use crate::internal::plan::rng::{PlanKey, PlanStream};
 use crate::plan::{Disk, Network, Workload};
-use crate::select::ReplicaSelection;
+use crate::released::fault_form::MessageFilterForm;
+use crate::released::targets::ReplicaSelection;
 use crate::units::Unit;
 use crate::value::{Choice, Ranged};
 
@@ -43,16 +63,16 @@ modules! {
             Heal, HealScope as Healing, Network, OperationMix as Mix, Plan, RunLimits as End, Step,
             TimedFault as Timed, Verb, When, Workload,
         };
-        mod budget => crate::plan::budget::{Budget};
-        mod dice => crate::plan::rng::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
+        mod budget => crate::internal::plan::budget::{Budget};
+        mod dice => crate::internal::plan::rng::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
         mod draw => crate::plan::draw::{draw};
-        mod faults => crate::plan::faults::{Targets};
+        mod faults => crate::internal::plan::faults::{Targets};
         mod length => crate::plan::run_length::{length, memory_limit as memory, time_limit as time};
         mod pin => crate::plan::reproducer::{fingerprint, to_toml, to_toml_titled};
-        mod timeline => crate::plan::timeline::{draw};
+        mod timeline => crate::released::draw::{timeline as draw};
     }
     mod scenario {
-        mod aim_form => crate::message_fault_form::{
+        mod aim_form => crate::released::fault_form::{
             DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm as AimForm,
             MessageRateForm as AimedRateForm,
         };
@@ -60,19 +80,25 @@ modules! {
             AllowedOutcome as Ending, AllowedOutcomes as Endings, ExpectForm, InvokeForm, LagForm,
             SlotRange as Slots, ValueForm,
         };
-        mod check => crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT, check, check_partly};
+        mod check {
+            use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
+            use crate::released::form::{check, check_partly};
+        }
         mod fault => crate::fault::{
             CrashTiming as Boundary, DiskTriggerOp as DiskWork, Fault, FaultBudget as DamageBudget,
             LinkFault, MessageFault, MessageFilter as Aim, NonCoreFault as Outside, Partition,
             PartitionShape as Cut, ReleaseEvent as Until, ReplicaTarget as Who,
             SectorSelection as Spots, Side, Trigger as Moment, UnsyncedSurvival as Keep,
         };
-        mod fault_form => crate::fault_form::{
-            BitRotForm, ClientAssignment as Parted, ClientShare as Share, ClockDriftForm,
-            ClockJumpForm, ClogForm, FailureForm, FromReplicas as OfSelect, KillForm, PartitionForm,
-            PartitionValue as PartitionVerb, PauseForm, PowerLossForm, ShortForm as Short, SlowForm,
-            SlowLinkForm, TargetForm, WhenForm,
-        };
+        mod fault_form {
+            use crate::partition_form::{ClientAssignment as Parted, ClientShare as Share};
+            use crate::released::fault_form::{
+                BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, FromReplicas as OfSelect,
+                KillForm, PartitionForm, PartitionValue as PartitionVerb, PauseForm, PowerLossForm,
+                ShortForm as Short, SlowForm, SlowLinkForm, TargetForm,
+            };
+            use crate::released::trigger::{WhenForm};
+        }
         mod form => crate::form::{
             ChecksForm, ClockForm, ClusterForm, Core, DiskForm, EndForm, EngineForm, FileForm,
             HealForm, Maybe, MixForm, NemesisForm, NetworkForm, Repro, WorkloadForm,
@@ -100,10 +126,13 @@ modules! {
         mod own => crate::subject_form::{SubjectForm, SubjectSettings as Own};
         mod problem => crate::problem::{LoadError, Problem, Source};
         mod schema => crate::schema::{schema, text};
-        mod select => crate::select::{
-            ALL, CLIENTS_MAX, Clients, PARTITION_ROLES as ROLES_OF_SIDES, ROLES, Replica,
-            ReplicaSelection as Select, Replicas, SideMember as Member, client, node,
-        };
+        mod select {
+            use crate::released::targets::{ReplicaSelection as Select, SideMember as Member};
+            use crate::select::{
+                ALL, CLIENTS_MAX, Clients, PARTITION_ROLES as ROLES_OF_SIDES, ROLES, Replica, Replicas, client,
+                node,
+            };
+        }
         mod spelling => crate::validate_keys::{check};
         mod steps => crate::steps::{Extent, StepConverter as Cast};
         mod units => crate::units::{
@@ -114,9 +143,10 @@ modules! {
             Choice, DistributionForm as Shape, Keyword as Word, PerReplica, Ranged,
             TimeBounds as Bounds, name, nearest,
         };
-        mod verbs => crate::step_form::{
-            FaultForm, HealScopeForm as HealWhat, NemesisFaultForm, StepForm,
-        };
+        mod verbs {
+            use crate::released::step_form::{FaultForm, NemesisFaultForm, StepForm};
+            use crate::step_form::{HealScopeForm as HealWhat};
+        }
         mod vocabulary {
             use crate::key_types::{Bounds, Key, Table, UnitInfo as Measure, ValueKind as Kind};
             use crate::released::toml_value::{read};
@@ -150,7 +180,7 @@ forward! {
     impl crate::plan::Expectation {
         const fn whom(&self) -> Option<&ReplicaTarget> => selector;
     }
-    impl crate::plan::rng::PlanRng {
+    impl crate::internal::plan::rng::PlanRng {
         const fn of_swarm(self, swarm: bool) -> Self => with_swarm;
         const fn is_of_swarm(&self) -> bool => is_swarm;
         fn leaves_out(&mut self, place: PlanKey, ordinal: usize, quarters: i64) -> bool => omits;
@@ -162,7 +192,7 @@ forward! {
         fn word<T: Clone>(&mut self, choice: &Choice<T>) -> T => choice;
         fn natural<U: Unit>(&mut self, ranged: &Ranged<U>) -> u64 => unsigned;
     }
-    impl crate::plan::faults::Targets<'_> {
+    impl crate::internal::plan::faults::Targets<'_> {
         fn known(&self, select: &ReplicaSelection) -> ReplicaTarget => resolve_without_draw;
     }
     impl crate::client_step_form::SlotRange {
@@ -212,7 +242,7 @@ forward! {
         fn add_set(&mut self, line: &str) -> usize => add_set_argument;
         fn key_of(&self, value: Range<usize>, name: &str) -> Range<usize> => key_span;
     }
-    impl crate::step_form::FaultForm {
+    impl step_form::FaultForm {
         const fn aim(&self) -> Option<MessageFilterForm<'_>> => message_filter;
         const fn damages(&self) -> bool => destroys_data;
         fn each_select(&self, visit: &mut dyn FnMut(&ReplicaSelection)) => for_each_selection;

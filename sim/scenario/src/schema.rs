@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_reports::aliases::KEYS;
 
-use crate::fault_form::ClientShare;
 use crate::internal::client_step_form::AllowedOutcome;
 use crate::internal::kinds::FAULT_KEYS;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
@@ -15,6 +14,7 @@ use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE};
 use crate::message_kinds::ANY;
 use crate::names::{NameCategory, Names};
+use crate::partition_form::ClientShare;
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::units::Time;
 
@@ -116,7 +116,7 @@ fn property(key: &Key, names: &Names) -> Value {
         (ValueKind::Whole, bounds) => whole(bounds),
         (ValueKind::Quantity(measure), bounds) => quantity(measure, bounds),
         // `ValueKind` is released, and cannot gain a variant for a list of any strings.
-        (ValueKind::Loose, _) if key.name == crate::sometimes::KEY => {
+        (ValueKind::Loose, _) if key.name == "sometimes" => {
             json!({ "type": "array", "items": { "type": "string" } })
         }
         (other, _) => kind(other, names),

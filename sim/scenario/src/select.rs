@@ -8,7 +8,6 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
-use crate::internal::TRIGGERED_SELECTION;
 use crate::key_types::keywords;
 use crate::units::{Count, Diagnostic};
 use crate::value::{Keyword, Picks, Ranged, suggest};
@@ -50,6 +49,8 @@ pub enum ReplicaSelection {
     Learners,
     /// The machines that are neither voters nor learners of that configuration.
     Spares,
+    /// The replica that fired a trigger.
+    Triggered,
     /// This many random replicas.
     Count(Ranged<Count>),
     /// The named replicas, sorted and without duplicates.
@@ -75,7 +76,7 @@ impl Keyword for ReplicaSelection {
         ("voters", Self::Voters),
         ("learners", Self::Learners),
         ("spares", Self::Spares),
-        ("triggered", TRIGGERED_SELECTION),
+        ("triggered", Self::Triggered),
     ];
 }
 

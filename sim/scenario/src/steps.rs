@@ -7,20 +7,20 @@ use std::ops::Range;
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use toml::Spanned;
 
-use crate::internal::TRIGGERED_SELECTION;
+use crate::fault_template::FaultTemplate;
 use crate::internal::form::NemesisForm;
 use crate::internal::kinds::Trait;
-use crate::internal::model::{Nemesis, NemesisFault, Step, Verb, When};
+use crate::internal::model::{Invoke, Nemesis, NemesisFault, Step, Verb, When};
 use crate::key_types::Table;
 use crate::keys::{NEMESIS_FAULT, STEP};
 use crate::problem::{Problem, Source};
 use crate::select::{ALL, ReplicaSelection, client};
-use crate::step_form::{FaultForm, NemesisFaultForm, StepForm};
+use crate::step_form::{NemesisFaultForm, StepForm};
 use crate::value::Ranged;
 
 /// What the keys around a scripted fault say.
 pub(crate) struct StepContext<'a> {
-    /// The initial voters.
+    /// The initial voters, for a key of `[cluster]`.
     pub voters: &'a [Node],
     /// Whether the fault's step invokes a `get`.
     pub invokes_get: bool,
@@ -72,16 +72,25 @@ impl StepConverter<'_> {
         self.problems.push(Problem::at(place, title, label, help));
     }
 
-    /// Converts the steps, and omits those that have no valid action.
-    pub fn steps(&mut self, forms: Vec<Spanned<StepForm>>) -> Vec<Step> {
-        self.steps_with_voters(forms, &[])
+    /// Converts the keys of `[cluster]` that prepare a cluster with the initial `voters`.
+    pub(crate) fn setup(
+        &mut self,
+        forms: Vec<Spanned<FaultTemplate>>,
+        voters: &[Node],
+    ) -> Vec<FaultTemplate> {
+        let context = StepContext {
+            voters,
+            invokes_get: false,
+        };
+        let check = |fault| self.scripted_fault(fault, &context);
+        forms.into_iter().map(check).collect()
     }
 
-    /// As [`steps`](Self::steps), in a cluster with the initial `voters`.
-    pub(super) fn steps_with_voters(
+    /// Converts the steps that follow `setup`, and omits those that have no valid action.
+    pub(crate) fn script(
         &mut self,
         forms: Vec<Spanned<StepForm>>,
-        voters: &[Node],
+        setup: &[FaultTemplate],
     ) -> Vec<Step> {
         for form in &forms {
             if let Some(invoke) = &form.get_ref().invoke {
@@ -97,18 +106,21 @@ impl StepConverter<'_> {
             ));
             return Vec::new();
         }
-        let numbers = self.numbers(&forms);
+        let numbers = self.numbers(&forms, setup);
         forms
             .into_iter()
             .zip(numbers)
-            .filter_map(|(form, number)| self.step(form, number, voters))
-            .flatten()
+            .filter_map(|(form, number)| self.step(form, number))
             .collect()
     }
 
     /// Assigns the step numbers. A step without a `number` key gets its position, or the next
     /// unused number after that.
-    fn numbers(&mut self, forms: &[Spanned<StepForm>]) -> Vec<FaultNumber> {
+    fn numbers(
+        &mut self,
+        forms: &[Spanned<StepForm>],
+        setup: &[FaultTemplate],
+    ) -> Vec<FaultNumber> {
         let mut taken = BTreeSet::new();
         for number in forms
             .iter()
@@ -126,61 +138,53 @@ impl StepConverter<'_> {
                 self.report(place, "invalid step number", "not available", help);
             }
         }
-        let mut numbers = Vec::with_capacity(forms.len());
-        // `cluster.raise-version` must not renumber the script, which would change its draws.
-        let first = forms.first().map(|it| it.get_ref().clone().take_faults());
-        let raises = first
-            .iter()
-            .flatten()
-            .any(|it| it.2.definition().has(Trait::RaisesVersion));
-        for (form, place) in forms.iter().zip(u16::from(!raises)..) {
-            let number = form.get_ref().number.as_ref().map_or_else(
-                || {
-                    let free = (place..).find(|number| taken.insert(*number));
-                    free.unwrap_or(self.highest.0)
-                },
-                |number| *number.get_ref(),
-            );
-            numbers.push(FaultNumber(number));
+        // A number keys the draws of its step, so this rule cannot change: each fault of the setup takes a
+        // position, except a `raise-version` that comes first. After `learners`, the first step has number 2.
+        let raises = setup
+            .first()
+            .is_some_and(|fault| fault.has(Trait::RaisesVersion));
+        let written = forms.iter().map(|form| form.get_ref().number.as_ref());
+        let written = setup.iter().map(|_| None).chain(written);
+        let mut numbers = Vec::new();
+        for (written, position) in written.zip(u16::from(!raises)..) {
+            let next_free = || (position..).find(|number| taken.insert(*number));
+            let number = written.map(|number| *number.get_ref()).or_else(next_free);
+            numbers.push(number.map_or(self.highest, FaultNumber));
         }
-        numbers
+        numbers.split_off(setup.len())
     }
 
-    /// Converts a step. An `invoke` follows the fault that its added keys make up, if it has any.
-    fn step(
+    fn scripted_fault(
         &mut self,
-        spanned: Spanned<StepForm>,
-        mut number: FaultNumber,
-        voters: &[Node],
-    ) -> Option<Vec<Step>> {
+        fault: Spanned<FaultTemplate>,
+        context: &StepContext<'_>,
+    ) -> FaultTemplate {
+        let (place, fault) = (fault.span(), fault.into_inner());
+        self.check_fault(&fault, &place);
+        if let Some((title, help)) = (fault.kind.conflict)(&fault, context) {
+            self.report(place, title, "conflicts with another key", help);
+        }
+        fault
+    }
+
+    fn step(&mut self, spanned: Spanned<StepForm>, number: FaultNumber) -> Option<Step> {
         let place = spanned.span();
-        let mut form = spanned.into_inner();
+        let form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
-        let mut prefix = None;
+
         let invokes_get = form
             .invoke
             .as_ref()
             .is_some_and(|it| it.get_ref().op == "get");
         let context = StepContext {
-            voters,
+            voters: &[],
             invokes_get,
         };
-        for (name, at, fault) in form.take_faults() {
-            let fault = fault.qualified(form.qualifiers.take());
-            self.check_fault(&fault, &at);
-            let template = fault.template();
-            if let Some((title, help)) = (template.kind.conflict)(&template, &context) {
-                self.report(at.clone(), title, "conflicts with another key", help);
-            }
-            if fault.definition().prepares_run() {
-                // A reproducer has no place for this step's number.
-                number = FaultNumber::NONE;
-            }
-            match fault.definition().written_in {
-                "invoke" => prefix = Some(Verb::Fault(fault)),
-                _ => verbs.push((name, at, Some(Verb::Fault(fault)))),
-            }
+        for fault in form.faults {
+            let (at, fault) = (fault.span(), self.scripted_fault(fault, &context));
+            verbs.push((fault.name(), at, Some(Verb::Fault(fault))));
         }
+        let route = form.route.map(|route| self.scripted_fault(route, &context));
         if let Some(form) = form.expect {
             let at = form.span();
             let verb = self.expect(form.into_inner(), &at);
@@ -189,7 +193,8 @@ impl StepConverter<'_> {
         if let Some(form) = form.invoke {
             let at = form.span();
             let verb = self.invoke(form.into_inner(), &at);
-            verbs.push(("invoke", at, verb.map(Verb::Invoke)));
+            let verb = verb.map(|invoke| Verb::Invoke(Invoke { route, ..invoke }));
+            verbs.push(("invoke", at, verb));
         }
         if let Some(form) = form.heal {
             verbs.push(("heal", form.span(), Some(Verb::Heal(form.into_inner()))));
@@ -204,7 +209,7 @@ impl StepConverter<'_> {
         ] {
             if let Some(form) = form {
                 let at = form.span();
-                let select = form.into_inner().0.replicas;
+                let select = form.into_inner();
                 self.check_specific(&select, &at, name);
                 verbs.push((name, at, Some(verb(select))));
             }
@@ -229,18 +234,13 @@ impl StepConverter<'_> {
             (None, Some(after)) => When::After(after.into_inner()),
             (None, None) => When::Next,
         };
-        let mut start = Some((when, form.hold.map(Spanned::into_inner)));
-        let step = |verb| {
-            let (when, hold) = start.take().unwrap_or((When::Next, None));
-            Step {
-                number,
-                when,
-                hold,
-                line,
-                verb,
-            }
-        };
-        Some(prefix.into_iter().chain([verb?]).map(step).collect())
+        Some(Step {
+            number,
+            when,
+            hold: form.hold.map(Spanned::into_inner),
+            line,
+            verb: verb?,
+        })
     }
 
     /// Returns the only action of a step or nemesis entry, or reports that it has none or several.
@@ -274,10 +274,11 @@ impl StepConverter<'_> {
         verbs.pop()
     }
 
-    fn check_fault(&mut self, fault: &FaultForm, place: &Range<usize>) {
-        let template = fault.template();
-        self.check_trigger(template.when.as_ref(), place);
-        let selects = template.selections();
+    fn check_fault(&mut self, fault: &FaultTemplate, place: &Range<usize>) {
+        if let Some(trigger) = fault.trigger() {
+            trigger.check(place, self);
+        }
+        let selects = fault.selections();
         for select in &selects {
             self.check_replicas_exist(select, place);
         }
@@ -294,9 +295,10 @@ impl StepConverter<'_> {
                     | ReplicaSelection::Voters
                     | ReplicaSelection::Learners
                     | ReplicaSelection::Spares
-            ) || *select == TRIGGERED_SELECTION
+                    | ReplicaSelection::Triggered
+            )
         };
-        if fault.destroys_data() && !self.unlimited && selects.iter().any(is_role) {
+        if fault.has(Trait::DestroysData) && !self.unlimited && selects.iter().any(is_role) {
             let help = "the corruptible replicas are drawn before the run: write a number or \
                         names, or write budget = \"none\" in [nemesis]";
             self.report(
@@ -306,7 +308,7 @@ impl StepConverter<'_> {
                 help,
             );
         }
-        (template.kind.check)(&template, place, self);
+        (fault.kind.check)(fault, place, self);
     }
 
     pub(super) fn check_client_exists(&mut self, client: Client, place: &Range<usize>) {
@@ -389,8 +391,7 @@ impl StepConverter<'_> {
                 | ReplicaSelection::Pick(_)
                 | ReplicaSelection::Minority
                 | ReplicaSelection::Majority
-        ) && *select != TRIGGERED_SELECTION
-        {
+        ) {
             let help = "write \"all\", \"leader\", \"others\", \"follower\", \"core\", or names";
             self.report(
                 place.clone(),
@@ -403,7 +404,7 @@ impl StepConverter<'_> {
 
     /// Converts the nemesis, and omits its invalid faults. Returns `None` if the section only sets
     /// `budget` or lacks `every`.
-    pub fn nemesis(&mut self, spanned: Spanned<NemesisForm>) -> Option<Nemesis> {
+    pub(crate) fn random_faults(&mut self, spanned: Spanned<NemesisForm>) -> Option<Nemesis> {
         let place = spanned.span();
         let form = spanned.into_inner();
         if form.every.is_none() && form.fault.is_empty() && form.budget.is_some() {
@@ -437,10 +438,13 @@ impl StepConverter<'_> {
         spanned: Spanned<NemesisFaultForm>,
     ) -> Option<NemesisFault> {
         let place = spanned.span();
-        let mut form = spanned.into_inner();
-        let verbs = form.take_faults();
+        let form = spanned.into_inner();
+        let named = |fault: Spanned<FaultTemplate>| {
+            (fault.get_ref().name(), fault.span(), fault.into_inner())
+        };
+        let verbs = form.faults.into_iter().map(named).collect();
         let (_, at, fault) = self.single_action(verbs, &place, ("fault", &NEMESIS_FAULT))?;
-        let fault = fault.qualified(form.qualifiers);
+
         self.check_fault(&fault, &at);
         let weight = form.weight.map_or(1, Spanned::into_inner);
         let hold = form.hold.map_or_else(

@@ -14,7 +14,6 @@ use toml::de::{DeTable, DeValue};
 
 use crate::choices::unsynced::UnsyncedItem;
 use crate::deserializer::{deserialize, integer};
-use crate::fault_form::ClientAssignment;
 use crate::internal::client_step_form::{AllowedOutcomes, SlotRange};
 use crate::internal::form::Core;
 use crate::key_types::{Key, Table, ValueKind};
@@ -22,6 +21,7 @@ use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
 use crate::message_kinds::{ANY, MessageKinds, WRITE_ACK};
 use crate::names::{NameCategory, Names};
 use crate::overrides::EndpointName;
+use crate::partition_form::ClientAssignment;
 use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::{
     CLIENTS_MAX, Clients, Replica, ReplicaSelection, Replicas, SideMember, client,
@@ -206,7 +206,7 @@ impl KeyValidator<'_> {
                     format!("write {name} = {{ groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }}"),
                 );
             }
-            (DeValue::Array(list), ValueKind::Loose) if name != crate::sometimes::KEY => list
+            (DeValue::Array(list), ValueKind::Loose) if name != "sometimes" => list
                 .iter()
                 .for_each(|entry| self.check_unsynced_part(entry)),
             (DeValue::Array(list), ValueKind::AllNamed(naming) | ValueKind::SomeNamed(naming)) => {

@@ -9,7 +9,7 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 
 use crate::choices::Strategy;
 use crate::internal::fault::{
-    CrashTiming, DiskTriggerOp, FaultBudget, NonCoreFault, ReleaseEvent, Trigger, UnsyncedSurvival,
+    CrashTiming, DiskTriggerOp, FaultBudget, NonCoreFault, ReleaseEvent, UnsyncedSurvival,
 };
 use crate::units::{Diagnostic, Time, Unit, check_unit_bounds, parse, show};
 
@@ -325,16 +325,6 @@ impl Keyword for DiskTriggerOp {
         ("remove", Self::Remove),
         ("truncate", Self::Truncate),
         ("sync-dir", Self::SyncDir),
-    ];
-}
-
-impl Keyword for Trigger {
-    const WHAT: &'static str = "a protocol trigger";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        ("completes-quorum", Self::CompletesQuorum),
-        ("first-ack", Self::FirstAck),
-        ("change-proposed", Self::ChangeProposed),
-        ("change-applied", Self::ChangeApplied),
     ];
 }
 

@@ -4,14 +4,12 @@ use std::collections::BTreeMap;
 
 use synod_adapter::catalog;
 use synod_adapter::ids::FaultNumber;
-use synod_core::run::RunSpec;
+use synod_core::internal::run::RunSpec;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
-use synod_scenario::fault::Fault;
-use synod_scenario::kinds::Trait;
-use synod_scenario::plan::{EntryDraw, Expectation, Verb};
+use synod_scenario::internal::plan::{EntryDraw, Expectation, Verb};
 
-use crate::source::{exposes_awaited_conditions, fault_can_affect};
+use crate::internal::source::{exposes_awaited_conditions, fault_can_affect};
 
 /// Adds each entry that took effect to `faults` and `planned`, and each entry that should have
 /// taken effect to `planned` only. `counts` has the effects by fault number.
@@ -26,10 +24,8 @@ pub(super) fn add(
     let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
     let random = plan.nemesis.iter();
     let random = random.map(|timed| (timed.number, can_strike(&timed.fault)));
-    let scripted = plan.script.iter().filter_map(|step| match &step.verb {
-        Verb::Inject { number, fault, .. } => Some((*number, script_is_timed && can_strike(fault))),
-        _ => None,
-    });
+    let scripted = plan.script.iter().filter_map(|step| step.verb.fault());
+    let scripted = scripted.map(|(number, fault)| (number, script_is_timed && can_strike(fault)));
     // A step that ends a fault has nothing to do if the fault cannot affect the engine.
     let counts_recoveries = script_is_timed && scripted.clone().all(|(_, applies)| applies);
     let mut applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
@@ -55,7 +51,7 @@ pub(super) fn add(
 }
 
 /// Returns the number of the request in `step` if `next` expects that it changes nothing.
-const fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
+fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
     let (
         Verb::Inject { number, fault, .. },
         Verb::Expect {
@@ -67,17 +63,10 @@ const fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
     else {
         return None;
     };
-    match (fault, what) {
-        (
-            Fault::Campaign(_) | Fault::Transfer(_),
-            Expectation::Leader(_) | Expectation::NoLeader(_),
-        )
-        | (Fault::RaiseVersion(_), Expectation::Configuration(_)) => Some(*number),
-        (Fault::Reconfigure(_), Expectation::Configuration(_))
-            if fault.definition().has(Trait::Membership) =>
-        {
-            Some(*number)
-        }
-        _ => None,
-    }
+    let requests = match what {
+        Expectation::Leader(_) | Expectation::NoLeader(_) => ["campaign", "transfer"],
+        Expectation::Configuration(_) => ["raise-version", "reconfigure"],
+        _ => return None,
+    };
+    (fault.when.is_none() && requests.contains(&fault.kind())).then_some(*number)
 }

@@ -17,10 +17,10 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
 use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
+use crate::internal::source::{PlanSource, fault_kinds_of_conditions};
 use crate::pool::HarnessError;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
-use crate::source::{PlanSource, fault_kinds_of_conditions};
 
 /// The suffix of a key in [`Evaluation::faults`] for a fault kind that only conditions inject.
 /// Scenarios share conditions, so such a fault is reported but need not take effect.
@@ -249,7 +249,8 @@ fn count_conditions(
     report: &mut Evaluation,
 ) -> Result<(), HarnessError> {
     for (target, line) in targets.iter().zip(baseline) {
-        let kinds = fault_kinds_of_conditions(&source.plan(target).map_err(HarnessError)?.plan);
+        let kinds =
+            fault_kinds_of_conditions(&source.load_plan(target).map_err(HarnessError)?.plan);
         for kind in kinds.into_iter().filter(|it| lacks_fault_kind(line, it)) {
             let key = format!("{kind}{OF_CONDITIONS}");
             count_effects(report.faults.entry(key).or_default(), line, kind);
@@ -370,8 +371,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::internal::test_support::{Behaviour, ScriptedSource};
     use crate::pool::Executor;
-    use crate::test_support::{Behaviour, ScriptedSource};
     use synod_scenario::choices::Strategy;
 
     fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Evaluation {

@@ -20,12 +20,13 @@ use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
 use synod_reports::summary::Failure;
 
+pub use crate::__internal_released_methods as released_methods;
+use crate::internal::job::JobReport;
+pub use crate::internal::shrink::search_threads::SearchThreads;
+pub use crate::internal::shrink::trial::target_failure;
 pub use crate::invocation::Invocation;
-use crate::job::JobReport;
 pub use crate::page::witnesses::witnesses;
 use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, failure_folder, read_field};
-pub use crate::shrink::search_threads::SearchThreads;
-pub use crate::shrink::trial::target_failure;
 pub use crate::shrunk_cause::{duplicates, fault_of_audit};
 
 /// The file beside a reproducer that has the best result so far, while a sweep shrinks it.

@@ -102,9 +102,7 @@ mod shrunk_cause;
 pub mod worker;
 pub mod worker_process;
 
-pub use internal::{
-    applicability, bench, explain, job, scenario_source, shrink, shrink_job, source, test_support,
-};
+pub use released::paths::*;
 
 #[cfg(test)]
 use synod_builtin as _;

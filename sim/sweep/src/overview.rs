@@ -8,7 +8,7 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::FactLevel;
 use synod_check::checkers::filter::CONTRACT;
 use synod_check::checkers::suite::Suite;
-use synod_core::run::{checks, is_check_enabled};
+use synod_core::internal::run::{checks, is_check_enabled};
 use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Availability, FailureFiles, Overview, RunSeries};
 use synod_reports::summary::{Failure, Summary};

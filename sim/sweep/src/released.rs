@@ -3,6 +3,10 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+pub(crate) mod paths;
+pub(crate) mod plan_source;
+mod scenarios;
+mod shrinking;
 pub(crate) mod wrappers;
 
 use std::io;
@@ -16,11 +20,11 @@ use synod_reports::record::RunRecord;
 use synod_reports::tally::Tally;
 use synod_scenario::plan::Plan;
 
+use crate::internal::shrink::repro_file::ReproFile;
 use crate::job::JobReport;
 use crate::pool::HarnessError;
 use crate::result_folder::ResultFolder;
 use crate::settings::{Job, Settings, Target};
-use crate::shrink::repro_file::ReproFile;
 use crate::shrink::trial_runner::{Candidate, Hit};
 use crate::worker_process::{LossReason, Received};
 
@@ -53,10 +57,11 @@ modules! {
     }
     mod shrink {
         mod decisions {}
-        mod amounts => crate::shrink::amounts::{Amount, AmountUnit as Kind};
-        mod brief => crate::shrink::repro_file::{
-            ReproFile as Brief, ReproWriter as Scribe, SettingPath as Place,
-        };
+        mod amounts => crate::internal::shrink::amounts::{Amount, AmountUnit as Kind};
+        mod brief {
+            use crate::internal::shrink::repro_file::{ReproFile as Brief, SettingPath as Place};
+            use crate::released::shrinking::{ReproWriter as Scribe};
+        }
         mod case => crate::shrink::trial_runner::{
             Candidate, ExpectationContext as Ground, Hit, TargetFailure as Goal,
             TrialRunner as Case, WorkDone as Spent,
@@ -67,8 +72,8 @@ modules! {
             shorter_gaps as sooner, shorter_scripts, simpler_settings,
             with_default_strategy as by_the_seed, without, without_hold as lasting,
         };
-        mod faults => crate::shrink::faults::{fault_mut, simpler_faults, target_mut as whose};
-        mod labels => crate::shrink::labels::{NEEDED};
+        mod faults => crate::released::shrinking::{fault_mut, simpler_faults, target_mut as whose};
+        mod labels => crate::internal::shrink::labels::{NEEDED};
         mod search => crate::shrink::search::{
             ShrinkSearch as Search, Shrunk, round_trip_and_run as written, shrink,
         };
@@ -175,13 +180,13 @@ forward! {
     impl crate::explain::blame::FailureSource {
         const fn words(self) -> &'static str => description;
     }
-    impl crate::shrink::amounts::Amount {
+    impl crate::internal::shrink::amounts::Amount {
         fn less(&self) -> Vec<i64> => smaller_values;
         fn more(&self) -> Vec<i64> => larger_values;
         fn rounder(&self) -> Vec<i64> => rounder_values;
         fn shown(&self, value: i64) -> String => format;
     }
-    impl crate::shrink::repro_file::ReproWriter {
+    impl shrinking::ReproWriter {
         fn of(self, record: &RunRecord) -> Self => with_outcome;
         fn settled(&self, plan: &Plan) -> Option<Plan> => round_trip;
         fn brief(&self, plan: &Plan) -> ReproFile => minimal_file;

@@ -2,13 +2,13 @@
 
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
+use synod_core::internal::run::{Recording, RunDetails, RunSpec, run_in_detail};
 use synod_core::known_names::names;
-use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
 use synod_reports::record::RunRecord;
-use synod_scenario::load::parse;
+use synod_scenario::internal::load::parse;
 
-use crate::job::{JobReport, run_spec};
-use crate::scenario_source::loaded_plan;
+use crate::internal::job::{JobReport, run_spec};
+use crate::internal::scenario_source::loaded_plan;
 use crate::settings::Settings;
 
 /// Returns the typed trace of the report's run, by running its reproducer again. A

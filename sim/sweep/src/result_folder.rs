@@ -16,7 +16,7 @@ use synod_check::checkers::suite::Suite;
 use synod_check::internal::details_of;
 use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_check::trace::event_record::TypedTrace;
-use synod_core::run::is_check_enabled;
+use synod_core::internal::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
 use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::internal::command::{self, replay_beside_report};
@@ -28,17 +28,17 @@ use synod_reports::summary::{
 use synod_reports::table::count;
 use synod_reports::tally::Tally;
 use synod_reports::verdict::Reason;
-use synod_scenario::library::split_cell;
+use synod_scenario::internal::library::split_cell;
 
 use crate::atomic_file::write_atomically;
 use crate::build;
+use crate::internal::job::JobReport;
+use crate::internal::source::Selection;
 use crate::internal::{DETAILS_FILE, report_html};
-use crate::job::JobReport;
 use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::OutputGuard;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{CheckScope, Settings};
-use crate::source::Selection;
 
 /// The content of `run.json`: exactly the inputs that determine a sweep's results.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

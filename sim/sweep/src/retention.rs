@@ -105,9 +105,9 @@ fn remove(folder: &Path) -> io::Result<()> {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
+    use crate::internal::test_support::{Behaviour, info, sweep_into};
     use crate::result_folder::{ResultFolder, link_latest};
     use crate::seeds::Seeds;
-    use crate::test_support::{Behaviour, info, sweep_into};
 
     /// Creates one result folder per day, and points `latest` at the last.
     fn create_sweeps(runs: &Path, days: u32) -> Vec<PathBuf> {

@@ -10,7 +10,7 @@ use synod_reports::internal::without_values;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::table::count;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 use crate::internal::stored_details;
 use crate::rerecord::spec_of_reproducer;

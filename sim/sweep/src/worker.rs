@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `start NUMBER SEED SCENARIO` | a job is about to run |
 //! | `trace JSON` | the job's [`TypedTrace`], unless that is empty |
-//! | `done JSON` | the job's [`JobReport`](crate::job::JobReport) |
+//! | `done JSON` | the job's [`JobReport`](crate::internal::job::JobReport) |
 //! | `fail JSON` | a string that says why the job cannot be run |
 
 use std::io::{BufRead, BufReader, Write};
@@ -19,16 +19,16 @@ use std::time::Duration;
 
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::watchdog;
-use synod_scenario::plan::run_length;
+use synod_scenario::internal::plan::run_length;
 
+use crate::internal::job::{DetailedReport, execute_for};
+use crate::internal::scenario_source;
+use crate::internal::source::PlanSource;
 use crate::invocation::{Invocation, WorkerSetup};
-use crate::job::{DetailedReport, execute_for};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
 use crate::resource_usage::{own_cpu_time, own_peak_rss};
-use crate::scenario_source;
 use crate::settings::{Job, Settings, Target};
-use crate::source::PlanSource;
 
 /// The prefix of a worker's protocol lines.
 pub const PROTOCOL_PREFIX: &str = "synod-worker ";
@@ -46,7 +46,7 @@ pub enum WorkerMessage {
         scenario: String,
     },
     /// A job has finished.
-    Done(Box<crate::job::JobReport>),
+    Done(Box<crate::internal::job::JobReport>),
     /// The settings or the job are invalid, for this reason.
     Fail(String),
 }
@@ -236,7 +236,7 @@ fn send(word: &str, rest: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::job::JobReport;
+    use crate::internal::job::JobReport;
     use crate::lost_run;
 
     #[test]

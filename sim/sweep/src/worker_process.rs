@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use synod_check::trace::event_record::TypedTrace;
-use synod_core::run::final_verdict::Cause;
+use synod_core::internal::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
 use crate::github_log::escape_workflow_commands;

@@ -8,11 +8,11 @@ use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_core::known_names::names;
 use synod_core::ping::Ping;
-use synod_scenario::fault::{Fault, ReplicaTarget};
-use synod_scenario::library::Library;
-use synod_scenario::plan::samples;
-use synod_sweep::applicability::why_inapplicable;
-use synod_sweep::source::planned_fault_kinds;
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::library::Library;
+use synod_scenario::internal::plan::samples;
+use synod_sweep::internal::applicability::why_inapplicable;
+use synod_sweep::internal::source::planned_fault_kinds;
 use toml::Spanned;
 
 /// An engine whose only assumption is a pair of clock bounds. The tests never run it.
@@ -39,14 +39,8 @@ static EXACT: AssumesClocks = AssumesClocks(Clocks {
 #[test]
 fn clock_fault_that_the_bounds_cancel_does_not_count_as_planned() {
     let r1 = || ReplicaTarget::Nodes(vec![Node(0)]);
-    let drift = Fault::ClockDrift {
-        who: r1(),
-        ppm: 1000,
-    };
-    let jump = Fault::ClockJump {
-        who: r1(),
-        by: 1000,
-    };
+    let drift = Fault::on("clock-drift", r1()).with("rate", 1000);
+    let jump = Fault::on("clock-jump", r1()).with("by", 1000);
     let mut plan = samples::with(&[(100, 100, drift), (200, 0, jump)]);
     let both = ["clock-drift", "clock-jump"];
     assert_eq!(planned_fault_kinds(&plan, Some(&BOUNDED), 0), both);

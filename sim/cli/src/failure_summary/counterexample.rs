@@ -5,8 +5,8 @@ use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::explanation::text::Summary;
 use synod_linearizability::history::recorded::{Outcome, RecordedOperation};
+use synod_sweep::internal::job::JobReport;
 use synod_sweep::internal::witnesses;
-use synod_sweep::job::JobReport;
 use synod_sweep::page::run::{counterexample_for, parse_history};
 
 use super::lines::Entry;

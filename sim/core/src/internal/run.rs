@@ -45,13 +45,12 @@ use synod_reports::warnings::INCOMPARABLE_STATES;
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::pct::PctScheduler;
 use synod_scenario::choices::{Branch, DecisionSource, SeededSource, Strategy};
-use synod_scenario::fault::NonCoreFault;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::fault::NonCoreFault;
+use synod_scenario::internal::plan::Plan;
 
 mod branch_search;
 pub mod crash_points;
 mod determinism_check;
-#[doc(hidden)]
 pub mod disk_images;
 mod fault_phase;
 mod fencing;
@@ -379,7 +378,7 @@ impl<J: TestOracle> Run<J> {
         let recorder =
             (event_log || html).then(|| (HistoryRecorder::default(), (teller, spacetime)));
         let observer = (judge, recorder);
-        let mut world = World::new(
+        let mut world = World::start(
             plan.clone(),
             subject,
             setup,

@@ -26,8 +26,8 @@ use synod_adapter::workload::OperationKind;
 use synod_linearizability::history::operation::{Action, Text};
 use synod_reports::record::Operations;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
+use synod_scenario::internal::plan::Workload;
 use synod_scenario::internal::planned_knobs;
-use synod_scenario::plan::Workload;
 
 use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
 use self::own_operations::OwnOperations;

@@ -14,14 +14,12 @@ use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
-use synod_scenario::fault::{Fault, Partition};
-use synod_scenario::internal::ObservedTrigger;
-use synod_scenario::internal::{is_knob_option, knob_values};
-use synod_scenario::kinds::Trait;
-use synod_scenario::plan::{Plan, Verb};
+use synod_scenario::internal::fault::{Fault, Partition, TriggerEvent};
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::knob_values;
+use synod_scenario::internal::plan::{Plan, Verb};
 
 use super::quorum_audit;
-use super::triggers::observed_triggers;
 
 /// The plan, the system under test and its settings. Cheap to clone.
 #[derive(Clone)]
@@ -52,16 +50,19 @@ pub(super) struct RunConfig {
 }
 
 impl RunConfig {
-    pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, mut setup: Setup) -> Self {
-        setup.knobs.own.retain(|name, _| !is_knob_option(name));
+    pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
         let knobs = knob_values(&plan, subject);
         knobs.activate();
-        let restores_copies = plan.faults().any(|it| it.definition().has(Trait::OptIn));
+        let restores_copies = plan.faults().any(|it| it.has(Trait::OptIn));
         let reader = subject.reader().filter(|_| restores_copies);
-        let patterns = observed_triggers(&plan).filter_map(|trigger| match trigger {
-            ObservedTrigger::Logs(pattern) => Some((pattern.to_owned(), Regex::new(pattern).ok()?)),
-            _ => None,
-        });
+        let patterns = plan
+            .faults()
+            .filter_map(|fault| match fault.awaited_event()? {
+                TriggerEvent::Logs(pattern) => {
+                    Some((pattern.to_owned(), Regex::new(pattern).ok()?))
+                }
+                _ => None,
+            });
         Self {
             knobs,
             log_patterns: Arc::new(patterns.collect()),
@@ -116,10 +117,11 @@ impl RunConfig {
         }
     }
 
-    /// Returns this configuration with an empty script.
+    /// Returns this configuration with an empty setup and script.
     pub fn without_script(&self) -> Self {
         let mut config = self.clone();
-        Arc::make_mut(&mut config.plan).script.clear();
+        let plan = Arc::make_mut(&mut config.plan);
+        (plan.setup, plan.script) = Default::default();
         config
     }
 
@@ -151,10 +153,8 @@ impl RunConfig {
 
     /// Returns whether the plan has `cluster.warm-up`.
     pub fn awaits_service(&self) -> bool {
-        self.plan.script.iter().any(|step| match &step.verb {
-            Verb::Inject { fault, .. } => fault.definition().has(Trait::AwaitsService),
-            _ => false,
-        })
+        let mut setup = self.plan.setup.iter();
+        setup.any(|fault| fault.has(Trait::AwaitsService))
     }
 
     pub fn is_founder(&self, node: Node) -> bool {
@@ -176,8 +176,8 @@ impl RunConfig {
     pub fn planned_clients(&self) -> u16 {
         let highest_in_step = |verb: &Verb| match verb {
             Verb::Invoke { client, .. } => Some(*client),
-            Verb::Inject { fault, .. } => match fault.without_trigger() {
-                Fault::Partition(Partition::Groups(sides)) => {
+            Verb::Inject { fault, .. } => match fault.spec.get("partition") {
+                Some(Partition::Groups { sides, .. }) => {
                     sides.iter().flat_map(|side| &side.clients).copied().max()
                 }
                 _ => None,
@@ -197,7 +197,7 @@ impl RunConfig {
         let invokes = |mode| {
             self.plan
                 .faults()
-                .any(|it| it.spec().get::<Option<&str>>("read") == Some(mode))
+                .any(|it| it.spec.get::<Option<&str>>("read") == Some(mode))
         };
         let positions = mix.position > 0 || invokes("position");
         let staleness = mix.stale > 0 || invokes("stale");

@@ -15,7 +15,7 @@ use synod_check::trace::observer::Observer;
 use synod_scenario::choices::{
     DecisionSource, DecisionTarget, FaultSite, PPM_CERTAIN, StreamKey, Topic,
 };
-use synod_scenario::plan::{Distribution, Plan};
+use synod_scenario::internal::plan::{Distribution, Plan};
 
 use super::counters::{Effect, Milestone, RunCounters};
 use super::digest::{Digest, DigestTag};

@@ -342,11 +342,8 @@ impl RunCounters {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_adapter::time::Span;
-    use synod_scenario::fault::{
-        CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReleaseEvent,
-        ReplicaTarget, SectorSelection, UnsyncedSurvival,
-    };
+
+    use synod_scenario::internal::fault::{Fault, ReleaseEvent};
     use synod_scenario::value::Keyword;
 
     #[test]
@@ -362,90 +359,37 @@ mod tests {
 
     #[test]
     fn every_fault_kind_has_a_counter() {
-        let who = ReplicaTarget::All;
-        let link = |fault| Fault::Links {
-            from: ReplicaTarget::All,
-            to: ReplicaTarget::All,
-            fault,
-        };
-        let messages = |fault| Fault::Messages {
-            aim: MessageFilter {
-                from: ReplicaTarget::All,
-                to: ReplicaTarget::All,
-                kinds: Vec::new(),
-                nth: None,
-            },
-            fault,
-        };
-        for fault in [
-            Fault::Partition(Partition::Groups(Vec::new())),
-            link(LinkFault::Clog),
-            link(LinkFault::Slow(Span(1))),
-            messages(MessageFault::Lose(1)),
-            messages(MessageFault::Duplicate {
-                ppm: 1,
-                later: Span(1),
-            }),
-            messages(MessageFault::Corrupt(1)),
-            messages(MessageFault::Delay(Span(1))),
-            messages(MessageFault::HoldBack(ReleaseEvent::End)),
-            Fault::Kill {
-                who: who.clone(),
-                boundary: CrashTiming::Now,
-            },
-            Fault::PowerLoss {
-                who: who.clone(),
-                keep: UnsyncedSurvival::Any,
-                boundary: CrashTiming::Now,
-            },
-            Fault::Campaign(who.clone()),
-            Fault::Snapshot(who.clone()),
-            Fault::Pause(who.clone()),
-            Fault::Suspend(who.clone()),
-            Fault::SlowCpu {
-                who: who.clone(),
-                by: Span(1),
-            },
-            Fault::SyncFailure {
-                who: who.clone(),
-                ppm: 1,
-            },
-            Fault::WriteFailure {
-                who: who.clone(),
-                ppm: 1,
-            },
-            Fault::ReadFailure {
-                who: who.clone(),
-                ppm: 1,
-            },
-            Fault::DiskFull(who.clone()),
-            Fault::SlowDisk {
-                who: who.clone(),
-                by: Span(1),
-            },
-            Fault::LateWrites {
-                who: who.clone(),
-                by: Span(1),
-            },
-            Fault::DiskStall(who.clone()),
-            Fault::BitRot {
-                who: who.clone(),
-                spots: SectorSelection::anywhere(1),
-            },
-            Fault::SectorError {
-                who: who.clone(),
-                spots: SectorSelection::anywhere(1),
-            },
-            Fault::MisdirectedWrite(who.clone()),
-            Fault::DiskLoss(who.clone()),
-            Fault::Diverge(who.clone()),
-            Fault::ClockJump {
-                who: who.clone(),
-                by: 1,
-            },
-            Fault::ClockDrift { who, ppm: 1 },
+        for kind in [
+            "clog",
+            "slow-link",
+            "lose",
+            "duplicate",
+            "corrupt",
+            "delay",
+            "hold-back",
+            "partition",
+            "kill",
+            "power-loss",
+            "campaign",
+            "snapshot",
+            "pause",
+            "slow-cpu",
+            "sync-failure",
+            "write-failure",
+            "read-failure",
+            "disk-full",
+            "slow-disk",
+            "late-writes",
+            "disk-stall",
+            "bit-rot",
+            "sector-error",
+            "misdirected-write",
+            "disk-loss",
+            "diverge",
+            "clock-jump",
+            "clock-drift",
         ] {
-            assert!(Effect::named(fault.kind()).is_some(), "{}", fault.kind());
+            assert!(Effect::named(Fault::new(kind).kind()).is_some(), "{kind}");
         }
     }
 }

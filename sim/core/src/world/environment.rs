@@ -8,8 +8,8 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event_record::FaultStage;
 use synod_scenario::choices::PPM_CERTAIN;
-use synod_scenario::fault::{Fault, MessageFilter, ReplicaTarget};
-use synod_scenario::kinds::{DiskImpairment, FaultHost, Operation, Trait};
+use synod_scenario::internal::fault::{Fault, MessageFilter, ReplicaTarget};
+use synod_scenario::internal::kinds::{DiskImpairment, FaultHost, Operation, Trait};
 
 use self::host::Host;
 use super::config::RunConfig;
@@ -52,7 +52,7 @@ impl<'o> Environment<'_, 'o> {
     /// the process or give it an input, and so starts after the step.
     pub fn on_triggers_fired(&mut self) {
         while let Some(fired) = self.nemesis.take_fired(acts_on_outputs) {
-            let (fault, mut nodes) = (fired.fault.without_trigger(), fired.nodes);
+            let (fault, mut nodes) = (&fired.fault, fired.nodes);
             let triggered =
                 self.trackers
                     .on_trigger(&self.config.plan, fired.number, fired.fired_by);
@@ -89,8 +89,8 @@ impl<'o> Environment<'_, 'o> {
         number: FaultNumber,
         fault: &Fault,
     ) -> Option<(ActiveFault, Vec<Operation>)> {
-        let (definition, subject) = (fault.definition(), self.config.subject);
-        if fault.needs_storage() && !subject.has_storage()
+        let subject = self.config.subject;
+        if fault.has(Trait::Storage) && !subject.has_storage()
             || fault.exceeds_model_of(subject) && !self.config.plan.network.beyond_contract
         {
             return None;
@@ -98,9 +98,9 @@ impl<'o> Environment<'_, 'o> {
         let kind = Digest::content(fault.kind().as_bytes());
         self.ctx.mix_digest(DigestTag::Fault, number.0.into(), kind);
         let mut active = ActiveFault::new(number, fault.clone(), nodes.to_vec());
-        let rest = match fault {
-            Fault::Before(..) => Vec::new(),
-            _ => self.run(&mut active, &|host| (definition.start)(&fault.spec(), host)),
+        let rest = match fault.when {
+            Some(_) => Vec::new(),
+            None => self.run(&mut active, &|host| fault.apply(host)),
         };
         Some((active, rest))
     }
@@ -181,8 +181,11 @@ impl<'o> Environment<'_, 'o> {
     /// Traces the start of a fault, and keeps it active for `hold` or else until a heal.
     pub fn activate(&mut self, active: ActiveFault, hold: Option<Span>) {
         let (number, fault) = (active.number, &active.fault);
-        let is_instantaneous =
-            !matches!(fault, Fault::Before(..)) && fault.definition().has(Trait::Instantaneous);
+        assert!(
+            fault.when.is_none() || active.cuts.is_empty() && active.disk.is_empty(),
+            "{fault:?} acts before its trigger"
+        );
+        let is_instantaneous = fault.when.is_none() && fault.has(Trait::Instantaneous);
         self.trackers
             .stalls
             .on_fault(&active, self.ctx.now, self.ctx.replicas);
@@ -216,7 +219,7 @@ impl<'o> Environment<'_, 'o> {
             let pending = &self.machines[*node].pending_crashes;
             pending.iter().any(|crash| crash.fault == number)
         };
-        let is_waiting = matches!(ended.fault, Fault::Before(..));
+        let is_waiting = ended.fault.when.is_some();
         let never_fired =
             is_waiting || ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
         let clocks = self.config.respected_assumptions().clocks;

@@ -1,4 +1,4 @@
-//! Starting and ending faults. What each kind does is declared in `synod_scenario::kinds`, in terms
+//! Starting and ending faults. What each kind does is declared in `synod_scenario::internal::kinds`, in terms
 //! of the operations that this module and [`super::environment`] perform.
 
 pub(super) mod divergence;
@@ -9,9 +9,8 @@ mod reformat;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 
-use synod_scenario::fault::{CrashTiming, Fault, FaultBudget, ReplicaTarget};
-use synod_scenario::internal::is_triggered;
-use synod_scenario::kinds::Operation;
+use synod_scenario::internal::fault::{CrashTiming, Fault, FaultBudget, ReplicaTarget};
+use synod_scenario::internal::kinds::Operation;
 
 use super::cluster::DynCluster;
 use super::consumers;
@@ -41,7 +40,7 @@ impl FaultInjector<'_, '_> {
     /// Starts the faults whose trigger has fired.
     pub fn start_fired_faults(&mut self) {
         while let Some(fired) = self.cluster.nemesis.take_fired(|_| true) {
-            let (number, fault) = (fired.number, fired.fault.without_trigger());
+            let (number, fault) = (fired.number, &fired.fault);
             let (plan, trackers) = (&self.cluster.config.plan, &mut self.cluster.trackers);
             let triggered = trackers.on_trigger(plan, number, fired.fired_by);
             if fired.nodes.is_empty() {
@@ -69,10 +68,12 @@ impl FaultInjector<'_, '_> {
         fault: &Fault,
         hold: Option<Span>,
     ) -> Vec<Node> {
-        let target = match fault {
-            Fault::Before(..) => fault.triggering_replicas(),
+        let target = match fault.when {
+            Some(_) => fault.triggering_replicas(),
             // Any replica can fire the trigger of this crash.
-            _ if fault.trigger().is_some() && fault.any_target(is_triggered) => {
+            _ if fault.trigger().is_some()
+                && fault.any_target(|target| *target == ReplicaTarget::Triggered) =>
+            {
                 Some(&ReplicaTarget::All)
             }
             _ => fault.target(),
@@ -331,7 +332,7 @@ impl FaultInjector<'_, '_> {
                 self.submit(number, &ended.nodes, requests);
             }
             self.cluster.environment().end(&ended);
-            let is_waiting = matches!(ended.fault, Fault::Before(..));
+            let is_waiting = ended.fault.when.is_some();
             for node in ended.nodes.iter().filter(|_| !is_waiting) {
                 self.end_replica_fault(*node, &ended);
                 self.restart_after_fault(*node, number);

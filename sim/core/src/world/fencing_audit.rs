@@ -20,8 +20,7 @@ use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, Reader};
 use synod_port::files::Bytes;
-use synod_scenario::fault::{Fault, MessageFault};
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 /// The fault with which the fencing audit tests a promise. "The acceptor" is the replica that
 /// sent the promise. Except under `Bridge`, the candidate is also isolated from the old leader.
@@ -79,20 +78,15 @@ impl FencingFault {
     /// Returns the faults that stay within the kinds of fault in `plan` and the guarantees of
     /// `links`. The order matters, because a random draw indexes the list.
     pub(super) fn within(plan: &Plan, links: Links) -> Vec<Self> {
-        let has =
-            |is_kind: fn(&Fault) -> bool| plan.faults().map(Fault::without_trigger).any(is_kind);
+        let has = |kind: &str| plan.faults().any(|fault| fault.kind() == kind);
         let mut faults = vec![Self::PowerLoss, Self::Succession, Self::Time, Self::Bridge];
-        if has(|fault| matches!(fault, Fault::DiskLoss(_))) {
+        if has("disk-loss") {
             faults.push(Self::DiskLoss);
         }
-        if has(|fault| matches!(fault, Fault::BitRot { .. } | Fault::SectorError { .. })) {
+        if has("bit-rot") || has("sector-error") {
             faults.extend([Self::Rot, Self::OneRots]);
         }
-        let duplicates = plan.network.duplicate > 0
-            || has(|fault| match fault {
-                Fault::Messages { fault, .. } => matches!(fault, MessageFault::Duplicate { .. }),
-                _ => false,
-            });
+        let duplicates = plan.network.duplicate > 0 || has("duplicate");
         // With three replicas, the acceptor and the candidate are a legitimate quorum.
         if duplicates && links == Links::Datagrams && plan.cluster.replicas > 3 {
             faults.push(Self::Twice);

@@ -9,9 +9,9 @@ mod description;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::internal::FileNames;
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::fault::{Fault, LinkFault};
-use synod_scenario::kinds::{DiskImpairment, Trait};
-use synod_scenario::plan::HealScope;
+use synod_scenario::internal::fault::{Fault, LinkFault};
+use synod_scenario::internal::kinds::{DiskImpairment, Trait};
+use synod_scenario::internal::plan::HealScope;
 
 pub(super) use self::active::ActiveFault;
 use super::machine::{DiskFaults, FailureRate, FileClass, LateWrites};
@@ -53,7 +53,7 @@ pub(super) struct Nemesis {
 
 /// Returns whether `active` affects the cluster now, instead of waiting for its trigger or its end.
 fn disturbs(active: &ActiveFault) -> bool {
-    !matches!(active.fault, Fault::Before(..)) && !active.fault.definition().has(Trait::ActsAtEnd)
+    active.fault.when.is_none() && !active.fault.has(Trait::ActsAtEnd)
 }
 
 impl Nemesis {
@@ -85,7 +85,7 @@ impl Nemesis {
     /// Returns whether a fault other than a crash waits for a trigger.
     #[inline]
     pub fn has_armed_trigger(&self) -> bool {
-        let is_armed = |active: &ActiveFault| matches!(active.fault, Fault::Before(..));
+        let is_armed = |active: &ActiveFault| active.fault.when.is_some();
         self.active.iter().any(is_armed)
     }
 
@@ -93,8 +93,8 @@ impl Nemesis {
     pub fn ended_by(&self, scope: HealScope) -> Vec<FaultNumber> {
         let ends = |fault: &Fault| match scope {
             HealScope::All => true,
-            HealScope::Network => fault.definition().has(Trait::Network),
-            HealScope::Disk => fault.definition().has(Trait::DiskIo),
+            HealScope::Network => fault.has(Trait::Network),
+            HealScope::Disk => fault.has(Trait::DiskIo),
         };
         let ended = self.active.iter().filter(|it| ends(&it.fault));
         ended.map(|active| active.number).collect()

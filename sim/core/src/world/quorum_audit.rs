@@ -13,7 +13,7 @@ pub(super) mod requests;
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
-use synod_scenario::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
+use synod_scenario::internal::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
 
 use super::trackers::Trackers;
 
@@ -55,6 +55,7 @@ pub(super) fn plan(plan: &Plan) -> Plan {
             attempt_timeout: Span::from_millis(100).min(max_election),
             ..plan.workload.clone()
         },
+        setup: Vec::new(),
         script: Vec::new(),
         nemesis: Vec::new(),
         overrides: Vec::new(),

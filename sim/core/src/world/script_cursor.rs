@@ -1,12 +1,12 @@
 //! Progress through a scenario's script, and the choice of the expectations that are enforced.
 
-mod expectations;
+pub(crate) mod expectations;
 mod explanation;
 mod leadership;
 mod steps;
 
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{FactLevel, Subject};
+use synod_adapter::process::Subject;
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::internal::with_detail;
@@ -15,15 +15,15 @@ use synod_check::trace::event::Outcome;
 use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::kinds::Trait;
-use synod_scenario::plan::script::Script;
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
+use super::expectation_text::{self, Finding};
 use super::scheduled_event::ScheduledEvent;
-use super::script_messages::{self, Finding};
+pub use crate::released::wrappers::is_observable as is_client_visible;
 
 synod_check::reasons! {
     unmet_expectation(finding: Detail, explanation: Detail) = "{finding}; {explanation}";
@@ -57,24 +57,6 @@ impl ExpectationFilter {
     }
 }
 
-/// Returns whether `subject` exposes the state that `verb` waits for. True for a step that waits
-/// for no such state.
-#[must_use]
-pub fn is_client_visible(verb: &Verb, subject: &dyn Subject) -> bool {
-    let Verb::Expect { what, .. } = verb else {
-        return true;
-    };
-    if quantified_replicas(what).is_some_and(|target| !exposes_role(target, subject)) {
-        return false;
-    }
-    match what {
-        Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
-        Expectation::CaughtUp(_) => subject.tells_facts() != FactLevel::Nothing,
-        Expectation::Lag { .. } => subject.shows_media(),
-        _ => true,
-    }
-}
-
 /// Returns the replicas of an expectation that would hold trivially if there were none.
 pub(super) const fn quantified_replicas(expectation: &Expectation) -> Option<&ReplicaTarget> {
     match expectation {
@@ -99,8 +81,13 @@ pub(super) fn exposes_role(target: &ReplicaTarget, subject: &dyn Subject) -> boo
 }
 
 /// The position in the script, and the state of the current step.
+///
+/// Invariant: the script starts only after the setup, so `at` is 0 while a fault of the setup is left. Until
+/// then, `phase` is that of this fault.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ScriptCursor {
+    /// The number of faults of the setup that are complete.
+    pub prepared: usize,
     /// The index of the current step.
     pub at: usize,
     pub phase: Phase,
@@ -133,7 +120,7 @@ pub(super) enum Phase {
 }
 
 /// A step that has started and is not complete.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Running {
     /// The step's deadline, if it has one.
     pub by: Option<Instant>,
@@ -164,23 +151,14 @@ impl ScriptCursor {
     }
 
     pub fn is_done(&self, plan: &Plan) -> bool {
-        self.at >= plan.script.len() && self.background == 0
+        self.prepared >= plan.setup.len() && self.at >= plan.script.len() && self.background == 0
     }
 
-    /// Returns whether the current step prepares the run, so that faults and the workload wait.
+    /// Returns whether the setup is incomplete, so that faults and the workload wait.
     pub fn is_preparing(&self, plan: &Plan) -> bool {
-        let kinds = plan
-            .script
-            .iter()
-            .skip(self.at)
-            .map_while(|step| match &step.verb {
-                Verb::Inject { fault, .. } => Some(fault.definition()),
-                _ => None,
-            });
         // A warm-up has ended before the script starts.
-        kinds
-            .take_while(|kind| kind.prepares_run())
-            .any(|kind| !kind.has(Trait::AwaitsService))
+        let mut left = plan.setup.iter().skip(self.prepared);
+        left.any(|fault| !fault.has(Trait::AwaitsService))
     }
 
     /// Returns to the initial state. A failure stays recorded.
@@ -213,7 +191,7 @@ impl ScriptCursor {
     /// Fails the run because of the step at `index`. The `explanation` is not part of the fingerprint.
     fn fail(&mut self, plan: &Plan, index: usize, finding: &Finding, explanation: String) {
         let Finding { expected, observed } = finding;
-        let position = Script::of(&plan.script[..=index]).steps.len();
+        let position = index + 1;
         let message = match plan.script[index].line {
             0 => format!("step {position}: {expected}{observed}"),
             line => format!("line {line}: {expected}{observed}"),
@@ -238,7 +216,7 @@ impl ScriptCursor {
                         self.finish_invoke(plan, index, &finished.outcome)
                     {
                         let message =
-                            script_messages::unexpected_outcome(client, &finished.outcome);
+                            expectation_text::unexpected_outcome(client, &finished.outcome);
                         let explanation =
                             explanation::of_outcome(plan, permitted, &finished.outcome);
                         return self.fail(plan, index, &message.into(), explanation);

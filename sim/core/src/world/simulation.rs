@@ -43,7 +43,7 @@ impl Simulation<()> {
     /// Creates a cluster with formatted disks and an empty event queue.
     pub fn new(config: RunConfig, choices: Box<dyn DecisionSource>) -> Self {
         let machines = Machines::formatted(&config);
-        let keys = Keys::of(&config.plan);
+        let keys = Keys::from(&*config.plan);
         let client_checks = ClientChecks::new(config.planned_clients());
         let clients = client_checks.total_clients();
         let cluster = Cluster::new(config, choices, machines, keys, clients);

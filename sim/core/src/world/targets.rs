@@ -1,8 +1,7 @@
 //! Resolving the roles in faults and script steps, such as `leader`, to replicas and links.
 
 use synod_adapter::ids::Node;
-use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
-use synod_scenario::internal::is_triggered;
+use synod_scenario::internal::fault::{Partition, PartitionShape, ReplicaTarget};
 
 use super::config::RunConfig;
 use super::machine::Machines;
@@ -33,7 +32,7 @@ impl Targets<'_> {
         let leaders = &mut self.trackers.leaders;
         let accepts = self.trackers.accepts.as_ref();
         match target {
-            _ if is_triggered(target) => self.trackers.triggered.into_iter().collect(),
+            ReplicaTarget::Triggered => self.trackers.triggered.into_iter().collect(),
             ReplicaTarget::All => self.config.replicas().collect(),
             ReplicaTarget::Nodes(nodes) => {
                 let exists = |node: &Node| node.0 < self.config.plan.cluster.replicas;

@@ -20,7 +20,8 @@ use synod_adapter::membership::Configuration;
 use synod_adapter::process::{Acknowledgement, ClientReply};
 use synod_adapter::time::{Instant, Span};
 use synod_port::files::FileName;
-use synod_scenario::internal::ObservedTrigger::{RareDiskOperation, RareLogLine};
+use synod_scenario::internal::fault::RareEvent::{DiskOperation, LogLine};
+use synod_scenario::internal::fault::TriggerEvent::Rare;
 use synod_scenario::message_kinds::{FROM_CANDIDATE, FROM_NEW_LEADER, TO_CANDIDATE, TO_NEW_LEADER};
 
 use self::accepts::AcceptTracker;
@@ -36,7 +37,6 @@ use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
 use super::recovery_audit::Participation;
-use super::triggers::observed_triggers;
 
 /// The trackers of a run. The costly ones exist only if something uses them.
 #[derive(Clone)]
@@ -77,8 +77,8 @@ impl Trackers {
             situations: Default::default(),
             stalls: StallTracker::new(config),
             answers: AnswerTracker::default(),
-            rarity: observed_triggers(&config.plan)
-                .any(|trigger| matches!(trigger, RareDiskOperation | RareLogLine))
+            rarity: (config.plan.faults())
+                .any(|fault| matches!(fault.awaited_event(), Some(Rare(DiskOperation | LogLine))))
                 .then(|| RarityTracker::new(config.file_names)),
             observations: ObservationTracker::default(),
             accepts: None,

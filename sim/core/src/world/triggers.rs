@@ -8,11 +8,13 @@ use synod_adapter::subdirectories::is_directory_sync;
 use synod_adapter::time::Instant;
 use synod_port::files::{DiskOp, FileName};
 use synod_port::memory::MemoryOp;
-use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
-use synod_scenario::internal::ObservedTrigger;
-use synod_scenario::kinds::Trait;
+use synod_scenario::internal::fault::TriggerEvent::{Protocol, Rare};
+use synod_scenario::internal::fault::{
+    DiskTriggerOp, Fault, ProtocolStep, RareEvent, Trigger, TriggerEvent,
+};
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::plan::{Plan, Step, Verb};
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK, includes_kind, includes_role};
-use synod_scenario::plan::{Plan, Step, Verb};
 
 use super::config::RunConfig;
 use super::file_selector::selects;
@@ -37,11 +39,11 @@ impl TriggerMatcher<'_> {
         now: Instant,
         node: Node,
         outputs: &[Output],
-        trigger: &Trigger,
+        trigger: &TriggerEvent,
     ) -> impl Iterator<Item = (usize, usize)> {
         let buffered = &self.machines.memory_buffer;
         // Until one of the replies is sent, each looks like the first.
-        let limit = if *trigger == Trigger::FirstAck {
+        let limit = if *trigger == Protocol(ProtocolStep::FirstAck) {
             1
         } else {
             outputs.len()
@@ -52,14 +54,13 @@ impl TriggerMatcher<'_> {
             matching_stores(self.config.file_names, buffered, trigger).map(|store| (0, store));
         stores.chain(outputs.map(move |(index, output)| {
             // An acknowledgement binds the replica only once it has left.
-            let is_write_ack =
-                matches!((trigger, output), (Trigger::Send(_), Output::Reply { .. }));
+            let is_write_ack = matches!(
+                (trigger, output),
+                (TriggerEvent::Send(_), Output::Reply { .. })
+            );
             // The event log should show the line that has fired a trigger.
             let is_line = matches!(output, Output::Note(_))
-                && matches!(
-                    ObservedTrigger::of(trigger),
-                    Some(ObservedTrigger::Logs(_) | ObservedTrigger::RareLogLine)
-                );
+                && matches!(trigger, TriggerEvent::Logs(_) | Rare(RareEvent::LogLine));
             (index + usize::from(is_write_ack || is_line), buffered.len())
         }))
     }
@@ -70,13 +71,10 @@ impl TriggerMatcher<'_> {
         now: Instant,
         node: Node,
         (index, output): (usize, &Output),
-        trigger: &Trigger,
+        trigger: &TriggerEvent,
     ) -> bool {
-        if let Some(observed) = ObservedTrigger::of(trigger) {
-            return self.matches_observed(node, (index, output), observed);
-        }
         match (trigger, output) {
-            (Trigger::Send(kinds), Output::Send { to, bytes }) => {
+            (TriggerEvent::Send(kinds), Output::Send { to, bytes }) => {
                 let roles = || {
                     let is_replica = to.0 < self.config.plan.cluster.replicas;
                     let link = is_replica.then_some((node, *to))?;
@@ -86,11 +84,11 @@ impl TriggerMatcher<'_> {
                     || includes_role(kinds, &ROLES)
                         && roles().is_some_and(|roles| includes_role(kinds, roles))
             }
-            (Trigger::Send(kinds), Output::Reply { bytes, .. }) => {
+            (TriggerEvent::Send(kinds), Output::Reply { bytes, .. }) => {
                 includes_role(kinds, &[WRITE_ACK]) && is_write_ack(self.config, bytes)
             }
             (
-                Trigger::Sync(prefix),
+                TriggerEvent::Sync(prefix),
                 Output::Disk {
                     what: DiskOp::Sync(file),
                     ..
@@ -103,15 +101,15 @@ impl TriggerMatcher<'_> {
                     && (disk.is_unsynced(*file)
                         || buffered.any(|op| stored_file(op) == Some(*file)))
             }
-            (Trigger::Disk(kind, prefix), Output::Disk { what, .. }) => {
+            (TriggerEvent::Disk(kind, prefix), Output::Disk { what, .. }) => {
                 matches_disk_op(self.config.file_names, what, *kind, prefix)
             }
-            (Trigger::CompletesQuorum, Output::Send { bytes, .. }) => {
+            (Protocol(ProtocolStep::CompletesQuorum), Output::Send { bytes, .. }) => {
                 let accepts = self.trackers.accepts.as_ref();
                 accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
             (
-                Trigger::ChangeProposed,
+                Protocol(ProtocolStep::ChangeProposed),
                 Output::Disk {
                     what: DiskOp::Write { .. },
                     ..
@@ -119,47 +117,36 @@ impl TriggerMatcher<'_> {
             ) if self.membership.is_command_running => {
                 self.membership.current_leader(self.trackers) == Some(node)
             }
-            (Trigger::ChangeProposed, _) => index == 0 && self.membership.view(node).has_proposed,
-            (Trigger::ChangeApplied, _) => index == 0 && self.membership.view(node).has_applied,
-            (Trigger::FirstAck, Output::Reply { bytes, .. }) => {
+            (Protocol(ProtocolStep::ChangeProposed), _) => {
+                index == 0 && self.membership.view(node).has_proposed
+            }
+            (Protocol(ProtocolStep::ChangeApplied), _) => {
+                index == 0 && self.membership.view(node).has_applied
+            }
+            (Protocol(ProtocolStep::FirstAck), Output::Reply { bytes, .. }) => {
                 self.trackers.is_first_ack(self.config, node, bytes)
             }
-            _ => false,
-        }
-    }
 
-    fn matches_observed(
-        &self,
-        node: Node,
-        (index, output): (usize, &Output),
-        trigger: ObservedTrigger<'_>,
-    ) -> bool {
-        match (trigger, output) {
-            (ObservedTrigger::Sometimes(name), _) => {
+            (TriggerEvent::Sometimes(name), _) => {
                 index == 0 && self.trackers.sometimes.is_fresh(node, name)
             }
-            (ObservedTrigger::Logs(pattern), Output::Note(line)) => self
+            (TriggerEvent::Logs(pattern), Output::Note(line)) => self
                 .config
                 .log_patterns
                 .get(pattern)
                 .is_some_and(|regex| regex.is_match(line)),
-            (ObservedTrigger::RareDiskOperation, Output::Disk { .. })
-            | (ObservedTrigger::RareLogLine, Output::Note(_)) => self
+            (Rare(RareEvent::DiskOperation), Output::Disk { .. })
+            | (Rare(RareEvent::LogLine), Output::Note(_)) => self
                 .trackers
                 .rarity
                 .as_ref()
                 .is_some_and(|rarity| rarity.is_rare(output)),
-            (ObservedTrigger::AckAfterDiskError, Output::Reply { bytes, .. }) => {
+            (Rare(RareEvent::AckAfterDiskError), Output::Reply { bytes, .. }) => {
                 self.machines[node].has_error_since_ack && is_write_ack(self.config, bytes)
             }
             _ => false,
         }
     }
-}
-
-pub(super) fn observed_triggers(plan: &Plan) -> impl Iterator<Item = ObservedTrigger<'_>> {
-    plan.faults()
-        .filter_map(|fault| ObservedTrigger::of(fault.trigger()?))
 }
 
 pub(super) fn is_write_ack(config: &RunConfig, reply: &[u8]) -> bool {
@@ -174,16 +161,12 @@ pub(super) fn is_write_ack(config: &RunConfig, reply: &[u8]) -> bool {
 
 impl Nemesis {
     /// Counts the new `matches` of each armed trigger of `node`. Returns whether one has fired.
-    pub fn fire_triggers(&mut self, node: Node, matches: impl Fn(&Trigger) -> usize) -> bool {
+    pub fn fire_triggers(&mut self, node: Node, matches: impl Fn(&TriggerEvent) -> usize) -> bool {
         let mut has_fired = false;
         // Backwards, because entries are inserted.
         for index in (0..self.active.len()).rev() {
             let active = &mut self.active[index];
-            let Some((trigger, nth)) = active
-                .trigger
-                .as_ref()
-                .filter(|_| active.fired_by.is_none())
-            else {
+            let (Some(Trigger { event, nth }), None) = (&active.fault.when, active.fired_by) else {
                 continue;
             };
             let counted_at = active.fault.triggering_replicas().map(|_| node);
@@ -191,7 +174,7 @@ impl Nemesis {
                 continue;
             }
             let count = active.matches.entry(counted_at).or_default();
-            *count += matches(trigger);
+            *count += matches(event);
             if *count < *nth {
                 continue;
             }
@@ -207,13 +190,14 @@ impl Nemesis {
         has_fired
     }
 
-    /// Removes the first fault whose trigger has fired and that satisfies `is_due`. Its end is
-    /// already scheduled, so it must be started under the same number and without a duration.
+    /// Removes the first fault whose trigger has fired and that satisfies `is_due`, and returns it without
+    /// the trigger. Its end is already scheduled, so it must start under the same number and without a duration.
     pub fn take_fired(&mut self, is_due: fn(&Fault) -> bool) -> Option<ActiveFault> {
-        let is_next =
-            |it: &ActiveFault| it.fired_by.is_some() && is_due(it.fault.without_trigger());
+        let is_next = |it: &ActiveFault| it.fired_by.is_some() && is_due(&it.fault);
         let index = self.active.iter().position(is_next)?;
-        Some(self.active.remove(index))
+        let mut fired = self.active.remove(index);
+        fired.fault.when = None;
+        Some(fired)
     }
 }
 
@@ -242,10 +226,12 @@ impl Trackers {
 pub(super) fn matching_stores(
     names: FileNames,
     ops: &[MemoryOp],
-    trigger: &Trigger,
+    trigger: &TriggerEvent,
 ) -> impl Iterator<Item = usize> {
     (0..ops.len()).filter(move |index| match (trigger, stored_file(&ops[*index])) {
-        (Trigger::Disk(DiskTriggerOp::Write, prefix), Some(file)) => selects(names, prefix, file),
+        (TriggerEvent::Disk(DiskTriggerOp::Write, prefix), Some(file)) => {
+            selects(names, prefix, file)
+        }
         _ => false,
     })
 }
@@ -259,7 +245,7 @@ const fn stored_file(op: &MemoryOp) -> Option<FileName> {
 
 /// Returns whether `fault` affects messages or disk operations, and not the process.
 pub(super) const fn acts_on_outputs(fault: &Fault) -> bool {
-    fault.definition().has(Trait::DiskIo) || fault.definition().has(Trait::Network)
+    fault.has(Trait::DiskIo) || fault.has(Trait::Network)
 }
 
 /// Returns whether `op` is of `kind` and acts on one of `files`.

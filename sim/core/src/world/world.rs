@@ -20,7 +20,7 @@ use synod_scenario::choices::DecisionSource;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::unsynced::UnsyncedItem;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 use super::audit_state::AuditSampling;
 use super::budget::excuses::Excuses;
@@ -60,7 +60,7 @@ pub struct World<O: Observer> {
 impl<O: Observer> World<O> {
     /// Creates a world at time 0, with formatted disks and no running process.
     #[must_use]
-    pub fn new(
+    pub(crate) fn start(
         plan: Arc<Plan>,
         subject: &'static dyn Subject,
         setup: Setup,

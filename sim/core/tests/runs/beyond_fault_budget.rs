@@ -9,13 +9,11 @@ use synod_adapter::kit::frame::strip_checksum;
 use synod_adapter::process::{Input, Now, Output, Process};
 use synod_builtin::abd::Abd;
 use synod_port::files::DiskOk;
-use synod_scenario::fault::{
-    CrashTiming, Fault, FaultBudget, ReplicaTarget, SectorSelection, UnsyncedSurvival,
-};
-use synod_scenario::plan::OperationMix;
+use synod_scenario::internal::fault::{Fault, FaultBudget, ReplicaTarget, UnsyncedSurvival};
+use synod_scenario::internal::plan::OperationMix;
 
 use super::*;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::internal::plan::samples as testing;
 
 /// The ABD register, modified so that a replica silently replaces a corrupt file with an empty state.
 #[derive(Clone, Copy, Debug)]
@@ -53,15 +51,8 @@ impl Subject for Forgetful {
 /// Corrupts up to `sectors` sectors on every replica during a power loss. Returns the distinct
 /// pairs of verdict and check over 20 seeds.
 fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, String)> {
-    let rot = Fault::BitRot {
-        who: ReplicaTarget::All,
-        spots: SectorSelection::anywhere(sectors),
-    };
-    let power = Fault::PowerLoss {
-        who: ReplicaTarget::All,
-        keep: UnsyncedSurvival::Nothing,
-        boundary: CrashTiming::Now,
-    };
+    let rot = Fault::on("bit-rot", ReplicaTarget::All).with("sectors", sectors);
+    let power = Fault::on("power-loss", ReplicaTarget::All).with("keep", UnsyncedSurvival::Nothing);
     let mut plan = testing::with(&[(250, 400, power), (300, 0, rot)]);
     plan.budget = FaultBudget::None;
     plan.workload.mix = OperationMix {

@@ -13,10 +13,10 @@ use synod_port::files::{Bytes, FileName};
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{ResourceUsage, VACUITY_RUNS_MIN};
 use synod_reports::tally::Tally;
-use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
 
 use super::*;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::internal::plan::samples as testing;
 
 /// The Paxos engine behind a defective or limited adapter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -268,10 +268,7 @@ fn requests_in_flight_at_the_heal_must_complete() {
 
 #[test]
 fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
-    let jump = Fault::ClockJump {
-        who: ReplicaTarget::All,
-        by: 7,
-    };
+    let jump = Fault::on("clock-jump", ReplicaTarget::All).with("by", 7);
     let jumps = |subject: &'static dyn Subject| {
         let record = record_of(subject, testing::with(&[(600, 400, jump.clone())]));
         record.faults.get("clock-jump").copied()
@@ -281,7 +278,7 @@ fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
 
 #[test]
 fn campaign_command_counts_only_if_the_engine_supports_it() {
-    let ask = Fault::Campaign(ReplicaTarget::Nodes(vec![Node(2)]));
+    let ask = Fault::on("campaign", ReplicaTarget::Nodes(vec![Node(2)]));
     let asked = |subject: &'static dyn Subject| {
         let plan = testing::with(&[(600, 0, ask.clone()), (900, 0, ask.clone())]);
         let record = record_of(subject, plan);

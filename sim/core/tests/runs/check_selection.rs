@@ -9,14 +9,7 @@ fn disabled_check_does_not_end_the_run() {
         after: Span::from_millis(1200),
         defect: Defect::HaltOnCorruption,
     };
-    let kill = (
-        1000,
-        500,
-        Fault::Kill {
-            who: ReplicaTarget::All,
-            boundary: CrashTiming::Now,
-        },
-    );
+    let kill = (1000, 500, Fault::on("kill", ReplicaTarget::All));
     let by = |names: &[&str], plan: Plan, subject: &'static dyn Subject| {
         let record = run_with_checker(
             &RunSpec {

@@ -4,10 +4,10 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Process;
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
-use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
 
 use super::*;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::internal::plan::samples as testing;
 
 /// The Paxos engine, with election timeouts multiplied by `slower` and with these declarations.
 struct Declared {
@@ -118,7 +118,7 @@ fn disk_loss_excuses_a_stall_only_on_a_required_replica() {
         let mut plan = testing::with(&[(
             250,
             100,
-            Fault::DiskLoss(ReplicaTarget::Nodes(vec![Node(2)])),
+            Fault::on("disk-loss", ReplicaTarget::Nodes(vec![Node(2)])),
         )]);
         plan.heal.core = vec![Node(0)];
         run_with_checker(&RunSpec::new(plan), subject, ())

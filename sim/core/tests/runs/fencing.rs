@@ -5,8 +5,8 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::ProbeLevel;
 use synod_check::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::checkers::suite::Checks;
-use synod_scenario::fault::{Fault, Partition, PartitionShape, ReplicaTarget, SectorSelection};
-use synod_scenario::plan::{Distribution, HealScope, Plan, Verb, When};
+use synod_scenario::internal::fault::{Fault, Partition, PartitionShape, ReplicaTarget};
+use synod_scenario::internal::plan::{Distribution, HealScope, Plan, Verb, When};
 
 /// Returns a plan that isolates the leader five times.
 fn without_leader(replicas: u8, seed: u64) -> Plan {
@@ -15,7 +15,13 @@ fn without_leader(replicas: u8, seed: u64) -> Plan {
         order: (0..replicas).map(Node).collect(),
         clients: Vec::new(),
     };
-    let cut = |number: u64| (number * 500, 400, Fault::Partition(leader.clone()));
+    let cut = |number: u64| {
+        (
+            number * 500,
+            400,
+            Fault::new("partition").with("partition", leader.clone()),
+        )
+    };
     let faults: Vec<_> = (1..6).map(cut).collect();
     Plan {
         seed,
@@ -63,7 +69,7 @@ fn finds(seeds: u64, plan: impl Fn(u64) -> Plan, bugs: &[&str]) -> Vec<String> {
 fn promises_are_audited_while_a_script_is_running() {
     let scripted = |seed| {
         let mut plan = without_leader(3, seed);
-        plan.script = vec![synod_scenario::plan::Step {
+        plan.script = vec![synod_scenario::internal::plan::Step {
             when: When::At(plan.heal.at),
             verb: Verb::Heal(HealScope::All),
             line: 0,
@@ -130,10 +136,7 @@ fn needs(fault: Fault, bugs: &[&str]) {
 
 #[test]
 fn detects_a_promise_that_is_forgotten_or_stale_after_corruption() {
-    let rot = Fault::BitRot {
-        who: ReplicaTarget::All,
-        spots: SectorSelection::anywhere(1).in_files("no such file"),
-    };
+    let rot = Fault::on("bit-rot", ReplicaTarget::All).with("files", "no such file".to_owned());
     needs(
         rot,
         &["corrupt-promise-is-fresh-start", "promise-raises-one-copy"],
@@ -143,7 +146,10 @@ fn detects_a_promise_that_is_forgotten_or_stale_after_corruption() {
 #[test]
 fn detects_a_promise_lost_with_the_disk() {
     let no_replica = ReplicaTarget::Nodes(Vec::new());
-    needs(Fault::DiskLoss(no_replica), &["amnesiac-rejoins-as-voter"]);
+    needs(
+        Fault::on("disk-loss", no_replica),
+        &["amnesiac-rejoins-as-voter"],
+    );
 }
 
 #[test]

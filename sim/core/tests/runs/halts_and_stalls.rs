@@ -10,21 +10,11 @@ fn halt_on_corruption_is_excused_only_by_injected_corruption() {
         after: Span::from_millis(1200),
         defect: Defect::HaltOnCorruption,
     };
-    let kill = (
-        1000,
-        500,
-        Fault::Kill {
-            who: ReplicaTarget::All,
-            boundary: CrashTiming::Now,
-        },
-    );
+    let kill = (1000, 500, Fault::on("kill", ReplicaTarget::All));
     let rot = (
         900,
         0,
-        Fault::BitRot {
-            who: ReplicaTarget::All,
-            spots: SectorSelection::anywhere(200),
-        },
+        Fault::on("bit-rot", ReplicaTarget::All).with("sectors", 200),
     );
     let found = verdict(
         testing::with(std::slice::from_ref(&kill)),
@@ -75,14 +65,7 @@ fn unexplained_halt_fails_the_run_at_once() {
         defect: Defect::Halt,
     };
     // If the halt were ignored, the kill would restart the replica and the run would pass.
-    let kill = (
-        1500,
-        500,
-        Fault::Kill {
-            who: ReplicaTarget::All,
-            boundary: CrashTiming::Now,
-        },
-    );
+    let kill = (1500, 500, Fault::on("kill", ReplicaTarget::All));
     let record = run_with_checker(&spec(testing::with(&[kill])), &HALTS, ()).record;
     assert_eq!(record.verdict, Verdict::Safety);
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
@@ -91,10 +74,7 @@ fn unexplained_halt_fails_the_run_at_once() {
     let fails = (
         1,
         1400,
-        Fault::SyncFailure {
-            who: ReplicaTarget::All,
-            ppm: 1_000_000,
-        },
+        Fault::on("sync-failure", ReplicaTarget::All).with("rate", 1_000_000),
     );
     let record = run_with_checker(&spec(testing::with(&[fails])), &HALTS, ()).record;
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));

@@ -74,21 +74,13 @@ fn replicas_outside_the_core_are_killed_by_default() {
 #[test]
 fn cluster_survives_the_corruption_or_loss_of_one_disk() {
     let one = || ReplicaTarget::Nodes(vec![Node(0)]);
-    let kill = (
-        1000,
-        100,
-        Fault::Kill {
-            who: one(),
-            boundary: CrashTiming::Now,
-        },
-    );
-    let errors = Fault::SectorError {
-        who: one(),
-        spots: SectorSelection::anywhere(200).in_files("log-"),
-    };
+    let kill = (1000, 100, Fault::on("kill", one()));
+    let errors = Fault::on("sector-error", one())
+        .with("sectors", 200)
+        .with("files", "log-".to_owned());
     for (fault, milestone) in [
-        (Fault::DiskLoss(one()), "halted"),
-        (Fault::MisdirectedWrite(one()), "repaired"),
+        (Fault::on("disk-loss", one()), "halted"),
+        (Fault::on("misdirected-write", one()), "repaired"),
         (errors, "repaired"),
     ] {
         let kind = fault.kind();

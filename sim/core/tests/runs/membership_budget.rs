@@ -1,6 +1,7 @@
 //! Tests of the heal, the fault budget and the audits while the membership changes.
 
-use synod_scenario::load::parse;
+use synod_core::internal::start_world;
+use synod_scenario::internal::load::parse;
 
 use super::*;
 
@@ -182,7 +183,7 @@ fn audit_runs_the_quorums_of_the_current_voters() {
         spec(Plan::clone(&plan)).setup(),
         Box::new(SeededSource::new(plan.seed)),
     );
-    let mut world = World::new(plan, &Synod, setup, choices, ());
+    let mut world = start_world(plan, &Synod, setup, choices, ());
     let pairs = |[a, b, c]: [u8; 3]| [[a, b], [a, c], [b, c]].map(|pair| pair.map(Node));
     assert_eq!(world.quorums(), pairs([0, 1, 2]));
     while world.membership().requests().is_empty() {

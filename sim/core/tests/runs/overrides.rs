@@ -11,6 +11,7 @@ use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
+use synod_core::internal::start_world;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check as linearizability;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
@@ -19,12 +20,12 @@ use synod_scenario::choices::overrides::{
     DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
 use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, Topic};
-use synod_scenario::fault::{Fault, LinkFault, ReplicaTarget};
-use synod_scenario::plan::{Distribution, Network};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::plan::{Distribution, Network};
 
 use super::*;
 use synod_core::world::counters::Effect;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::internal::plan::samples as testing;
 
 /// Records the name of every message, by link and in send order.
 #[derive(Clone, Default)]
@@ -73,7 +74,7 @@ fn fault_phase<O: Observer>(
         ..RunSpec::new(plan.clone())
     };
     let plan = Arc::new(plan.clone());
-    let mut world = World::new(plan.clone(), &Synod, spec.setup(), choices, observer);
+    let mut world = start_world(plan.clone(), &Synod, spec.setup(), choices, observer);
     world.run_until(plan.heal.at);
     world
 }
@@ -279,10 +280,7 @@ fn override_makes_an_fsync_succeed_despite_a_fault() {
     let mut plan = testing::with(&[(
         200,
         2000,
-        Fault::SyncFailure {
-            who: ReplicaTarget::Nodes(vec![Node(1)]),
-            ppm: PPM_CERTAIN,
-        },
+        Fault::on("sync-failure", ReplicaTarget::Nodes(vec![Node(1)])).with("rate", PPM_CERTAIN),
     )]);
     let failed = run(&RunSpec::new(plan.clone())).record;
     let works = DiskOverride {
@@ -377,15 +375,11 @@ fn overrides_do_not_apply_in_an_audit() {
 #[test]
 fn override_takes_precedence_over_slowness_faults() {
     let all = [
-        Fault::SlowDisk {
-            who: ReplicaTarget::All,
-            by: Span::from_millis(2),
-        },
-        Fault::Links {
-            from: ReplicaTarget::All,
-            to: ReplicaTarget::All,
-            fault: LinkFault::Slow(Span::from_millis(2)),
-        },
+        Fault::on("slow-disk", ReplicaTarget::All).with("by", Span::from_millis(2)),
+        Fault::new("slow-link")
+            .with("from", ReplicaTarget::All)
+            .with("to", ReplicaTarget::All)
+            .with("by", Span::from_millis(2)),
     ];
     let mut plan = testing::with(&all.map(|fault| (0, 1000, fault)));
     plan.heal.at = Instant(1_000_000_000);

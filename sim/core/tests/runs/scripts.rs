@@ -37,6 +37,7 @@ fn invoke(client: u16, action: Action, expect: Vec<ExpectedOutcome>) -> Verb {
         },
         expect,
         background: false,
+        route: None,
     }
 }
 
@@ -47,10 +48,16 @@ fn stale_read(expected: Vec<ExpectedOutcome>) -> Plan {
         replicas: vec![who],
         clients: vec![Client(client)],
     };
-    let cut = Fault::Partition(Partition::Groups(vec![
-        side(ReplicaTarget::Leader, 0),
-        side(ReplicaTarget::Others, 1),
-    ]));
+    let cut = Fault::new("partition").with(
+        "partition",
+        Partition::Groups {
+            sides: vec![
+                side(ReplicaTarget::Leader, 0),
+                side(ReplicaTarget::Others, 1),
+            ],
+            is_one_way: false,
+        },
+    );
     scripted(vec![
         expect(Expectation::Leader(ReplicaTarget::All)),
         invoke(0, Action::Put(text("1")), vec![ExpectedOutcome::Ok]),
@@ -114,10 +121,7 @@ fn a_script_waits_kills_restarts_and_reads() {
             ),
             Verb::Inject {
                 number: FaultNumber(2),
-                fault: Fault::Kill {
-                    who: who.clone(),
-                    boundary: CrashTiming::InStep,
-                },
+                fault: Fault::on("kill", who.clone()).with("boundary", CrashTiming::InStep),
                 hold: None,
             },
             Verb::Sleep(Span::from_millis(50)),
@@ -125,7 +129,7 @@ fn a_script_waits_kills_restarts_and_reads() {
             expect(Expectation::Ready(who.clone())),
             Verb::Inject {
                 number: FaultNumber(3),
-                fault: Fault::Pause(who.clone()),
+                fault: Fault::on("pause", who.clone()),
                 hold: None,
             },
             Verb::Resume(who.clone()),

@@ -10,18 +10,19 @@ use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
+use synod_core::internal::start_world;
 use synod_scenario::choices::PPM_CERTAIN;
 use synod_scenario::choices::SeededSource;
-use synod_scenario::fault::{
-    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReleaseEvent,
-    ReplicaTarget, Side, Trigger, UnsyncedSurvival,
+use synod_scenario::internal::fault::{
+    CrashTiming, Fault, Partition, ProtocolStep, ReleaseEvent, ReplicaTarget, Side, TriggerEvent,
+    UnsyncedSurvival,
 };
-use synod_scenario::plan::Distribution;
+use synod_scenario::internal::plan::Distribution;
 use synod_scenario::value::Keyword;
 
 use super::*;
 use synod_core::world::counters::Effect;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::internal::plan::samples as testing;
 
 const LATENCY: Span = Span::from_millis(1);
 
@@ -172,18 +173,11 @@ fn message_fault(
     to: ReplicaTarget,
     kinds: &[&str],
     nth: Option<u32>,
-    fault: MessageFault,
+    fault: Fault,
 ) -> Fault {
-    let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
-    Fault::Messages {
-        aim: MessageFilter {
-            from,
-            to,
-            kinds,
-            nth,
-        },
-        fault,
-    }
+    let kinds = Vec::from_iter(kinds.iter().map(|kind| (*kind).to_owned()));
+    let on_links = fault.with("from", from).with("to", to);
+    on_links.with("kind", kinds).with("nth", nth)
 }
 
 /// Runs the fault phase of a plan with these faults, and returns the world.
@@ -197,26 +191,25 @@ fn fault_phase(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<M
     let setup = RunSpec::new(plan.clone()).setup();
     let choices = Box::new(SeededSource::new(seed));
     let plan = Arc::new(plan);
-    let mut world = World::new(plan.clone(), &Synod, setup, choices, MessageLog::default());
+    let mut world = start_world(plan.clone(), &Synod, setup, choices, MessageLog::default());
     world.run_until(plan.heal.at);
     world
 }
 
 /// Returns each kind of message fault with probability 1, and its counter.
-fn all_faults() -> [(MessageFault, Effect); 5] {
+fn all_faults() -> [(Fault, Effect); 5] {
     let later = Span::from_millis(30);
     [
-        (MessageFault::Lose(PPM_CERTAIN), Effect::Lose),
+        (Fault::new("lose"), Effect::Lose),
         (
-            MessageFault::Duplicate {
-                ppm: PPM_CERTAIN,
-                later,
-            },
+            Fault::new("duplicate")
+                .with("rate", PPM_CERTAIN)
+                .with("later", later),
             Effect::Duplicate,
         ),
-        (MessageFault::Corrupt(PPM_CERTAIN), Effect::Corrupt),
-        (MessageFault::Delay(later), Effect::Delay),
-        (MessageFault::HoldBack(ReleaseEvent::End), Effect::HoldBack),
+        (Fault::new("corrupt"), Effect::Corrupt),
+        (Fault::new("delay").with("by", later), Effect::Delay),
+        (Fault::new("hold-back"), Effect::HoldBack),
     ]
 }
 
@@ -273,10 +266,7 @@ fn fault_affects_exactly_the_matching_messages() {
 fn held_back_message_is_delivered_when_its_trigger_fires() {
     const KINDS: [&str; 2] = ["promise", "accepted"];
     let (second, end) = (Node(1), 4500);
-    let kill = |who| Fault::Kill {
-        who,
-        boundary: CrashTiming::Now,
-    };
+    let kill = |who| Fault::on("kill", who);
     for (name, until) in ReleaseEvent::WORDS {
         let mut waited = 0;
         for seed in 0..4 {
@@ -286,18 +276,17 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
                 ReplicaTarget::All,
                 &KINDS,
                 None,
-                MessageFault::HoldBack(*until),
+                Fault::new("hold-back").with("until", *until),
             );
             let mut faults = vec![(300, end - 300, aim), (900, 200, kill(from))];
             for at in [1500, 2100, 2700, 3300, 3900] {
                 faults.push((at, 300, kill(ReplicaTarget::Leader)));
             }
             if *until == ReleaseEvent::Healed {
-                let slow = Fault::Links {
-                    from: ReplicaTarget::Nodes(vec![Node(4)]),
-                    to: ReplicaTarget::Nodes(vec![Node(3)]),
-                    fault: LinkFault::Slow(LATENCY),
-                };
+                let slow = Fault::new("slow-link")
+                    .with("from", ReplicaTarget::Nodes(vec![Node(4)]))
+                    .with("to", ReplicaTarget::Nodes(vec![Node(3)]))
+                    .with("by", LATENCY);
                 faults.extend([800, 1700, 2600].map(|at| (at, 500, slow.clone())));
             }
             let world = fault_phase(5, seed, &faults);
@@ -338,10 +327,7 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
 
 #[test]
 fn message_held_by_two_faults_waits_for_both() {
-    let (from, fault) = (
-        ReplicaTarget::Nodes(vec![Node(1)]),
-        MessageFault::HoldBack(ReleaseEvent::End),
-    );
+    let (from, fault) = (ReplicaTarget::Nodes(vec![Node(1)]), Fault::new("hold-back"));
     let aim = message_fault(from, ReplicaTarget::All, &["accepted"], None, fault);
     for [first, second] in [[200, 400], [400, 200]] {
         let world = fault_phase(
@@ -366,7 +352,13 @@ fn second_alone() -> Fault {
         )],
         clients: Vec::new(),
     });
-    Fault::Partition(Partition::Groups(sides.into()))
+    Fault::new("partition").with(
+        "partition",
+        Partition::Groups {
+            sides: sides.into(),
+            is_one_way: false,
+        },
+    )
 }
 
 #[test]
@@ -374,8 +366,8 @@ fn delayed_message_is_delivered_across_a_later_partition() {
     let second = || ReplicaTarget::Nodes(vec![Node(1)]);
     let cut = second_alone();
     for (fault, wait) in [
-        (MessageFault::HoldBack(ReleaseEvent::End), 400),
-        (MessageFault::Delay(Span::from_millis(200)), 200),
+        (Fault::new("hold-back"), 400),
+        (Fault::new("delay").with("by", Span::from_millis(200)), 200),
     ] {
         let aim = message_fault(second(), ReplicaTarget::All, &["accepted"], None, fault);
         let world = fault_phase(3, 1, &[(600, 400, aim), (700, 800, cut.clone())]);
@@ -413,12 +405,9 @@ fn acknowledgers_laggards_and_leader_partition_the_cluster() {
                 ReplicaTarget::Nodes(vec![fifth]),
                 &["accept", "catch-up-reply"],
                 None,
-                MessageFault::Lose(PPM_CERTAIN),
+                Fault::new("lose"),
             );
-            let kill = Fault::Kill {
-                who,
-                boundary: CrashTiming::Now,
-            };
+            let kill = Fault::on("kill", who);
             let world = fault_phase(5, seed, &[(300, 2000, lags), (1500, 300, kill)]);
             let led = world.observer().latest.map(|(_, node)| node);
             let deaths = world.observer().deaths.iter().map(|(_, node)| *node);
@@ -459,10 +448,10 @@ fn process_is_killed_just_before_the_selected_send() {
         let last = quiet.observer().messages.iter().find(selected);
         let last = last.expect("the fault-free run sends the message").sent;
         let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
-        let fault = Fault::Kill {
-            who: ReplicaTarget::Nodes(vec![second]),
-            boundary: CrashTiming::Before(Trigger::Send(kinds)),
-        };
+        let fault = Fault::on("kill", ReplicaTarget::Nodes(vec![second])).with(
+            "boundary",
+            CrashTiming::Before(TriggerEvent::Send(kinds).into()),
+        );
         let world = fault_phase(3, 2, &[(600, 400, fault)]);
         let log = world.observer();
         let [(death, victim)] = log.deaths[..] else {
@@ -480,11 +469,12 @@ fn process_is_killed_just_before_the_selected_send() {
 #[test]
 fn a_process_dies_between_a_write_and_its_sync() {
     for (file, dies) in [("log", true), ("", true), ("nothing", false)] {
-        let fault = Fault::PowerLoss {
-            who: ReplicaTarget::Nodes(vec![Node(1)]),
-            keep: UnsyncedSurvival::Nothing,
-            boundary: CrashTiming::Before(Trigger::Sync(file.to_owned())),
-        };
+        let fault = Fault::on("power-loss", ReplicaTarget::Nodes(vec![Node(1)]))
+            .with("keep", UnsyncedSurvival::Nothing)
+            .with(
+                "boundary",
+                CrashTiming::Before(TriggerEvent::Sync(file.to_owned()).into()),
+            );
         let world = fault_phase(3, 2, &[(600, 400, fault)]);
         let occurred = [Effect::DiedAtMoment, Effect::PowerLoss, Effect::LostSectors];
         let occurred = occurred.map(|effect| world.effects(effect) > 0);
@@ -496,15 +486,13 @@ fn a_process_dies_between_a_write_and_its_sync() {
 fn link_fault_starts_just_before_the_selected_send() {
     let second = Node(1);
     let ms = |at| Instant(0) + Span::from_millis(at);
-    let clog = Fault::Links {
-        from: ReplicaTarget::Nodes(vec![second]),
-        to: ReplicaTarget::All,
-        fault: LinkFault::Clog,
-    };
+    let clog = Fault::new("clog")
+        .with("from", ReplicaTarget::Nodes(vec![second]))
+        .with("to", ReplicaTarget::All);
     for (fault, effect) in [(second_alone(), Effect::Partition), (clog, Effect::Clog)] {
         let before = |kind: &str| {
-            let moment = Trigger::Send(vec![kind.to_owned()]);
-            let fault = Fault::Before(moment, Box::new(fault.clone()));
+            let moment = TriggerEvent::Send(vec![kind.to_owned()]);
+            let fault = fault.clone().before(moment);
             fault_phase(3, 2, &[(600, 400, fault)])
         };
         let quiet = fault_phase(3, 2, &[]);
@@ -545,11 +533,8 @@ fn link_fault_starts_just_before_the_selected_send() {
 }
 
 /// Returns a fault that kills each replica that reaches this trigger.
-fn kill_at(moment: Trigger) -> Fault {
-    Fault::Kill {
-        who: ReplicaTarget::All,
-        boundary: CrashTiming::Before(moment),
-    }
+fn kill_at(moment: TriggerEvent) -> Fault {
+    Fault::on("kill", ReplicaTarget::All).with("boundary", CrashTiming::Before(moment.into()))
 }
 
 #[test]
@@ -572,7 +557,15 @@ fn replica_is_killed_before_the_accept_that_completes_a_quorum() {
         };
         let vote = quiet.observer().messages.iter().find(&mut completes);
         let vote = vote.expect("a value is chosen");
-        let world = fault_phase(5, seed, &[(600, 400, kill_at(Trigger::CompletesQuorum))]);
+        let world = fault_phase(
+            5,
+            seed,
+            &[(
+                600,
+                400,
+                kill_at(TriggerEvent::Protocol(ProtocolStep::CompletesQuorum)),
+            )],
+        );
         let (death, victim) = world.observer().deaths[0];
         assert_eq!((death.time, victim), (vote.sent.time, vote.from));
     }
@@ -580,10 +573,7 @@ fn replica_is_killed_before_the_accept_that_completes_a_quorum() {
 
 #[test]
 fn a_new_leader_dies_before_its_first_acknowledgement() {
-    let kill = Fault::Kill {
-        who: ReplicaTarget::Leader,
-        boundary: CrashTiming::Now,
-    };
+    let kill = Fault::on("kill", ReplicaTarget::Leader);
     let kill = (600, 4000, kill);
     for seed in 0..3 {
         let quiet = fault_phase(3, seed, std::slice::from_ref(&kill));
@@ -597,7 +587,11 @@ fn a_new_leader_dies_before_its_first_acknowledgement() {
         let mut later = log.acknowledged.iter();
         let first = later.find(|(at, node)| at.number > change.number && *node == leader);
         let first = first.expect("the new leader serves clients").0;
-        let at_first_ack = (610, 3900, kill_at(Trigger::FirstAck));
+        let at_first_ack = (
+            610,
+            3900,
+            kill_at(TriggerEvent::Protocol(ProtocolStep::FirstAck)),
+        );
         let world = fault_phase(3, seed, &[kill.clone(), at_first_ack]);
         let (death, victim) = world.observer().deaths[1];
         assert_eq!((death.time, victim), (first.time, leader));

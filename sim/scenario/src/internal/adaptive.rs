@@ -1,4 +1,4 @@
-//! Adaptive scenarios, of which each seed draws a situation: a few or many of the faults, their
+//! Adaptive scenarios, of which each seed draws a variant: a few or many of the faults, their
 //! density, and the kinds of reads (swarm testing, Groce et al., ISSTA 2012).
 //!
 //! The entries that a seed or an engine does not use get a weight of 0, so that the others keep their
@@ -6,15 +6,13 @@
 
 use synod_adapter::ids::Node;
 
+use crate::fault_template::FaultTemplate;
 use crate::internal::conditions::occurs;
 use crate::internal::fault::Fault;
-use crate::internal::model::{FaultForm, Nemesis, Scenario};
+use crate::internal::model::{Nemesis, Scenario};
 use crate::internal::plan::faults::Targets;
 use crate::internal::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::value::Ranged;
-
-/// The key of [`Scenario::own`] that marks an adaptive scenario. No setting can have this name.
-pub const MARK: &str = "name";
 
 /// The fewest entries of a nemesis that a seed keeps.
 const ENTRIES_MIN: i64 = 3;
@@ -25,18 +23,10 @@ const SAMPLES: usize = 8;
 /// The highest threshold that is drawn. Every audit reads all keys.
 const THRESHOLD_MAX: i64 = 1024;
 
-impl Scenario {
-    /// Returns whether the file sets `adaptive`.
-    #[must_use]
-    pub fn is_adaptive(&self) -> bool {
-        self.own.contains_key(MARK)
-    }
-}
-
-/// Leaves out each entry of the nemesis and of the conditions of which `is_useful` accepts no draw.
+/// Leaves out each entry of the nemesis, the conditions and the layers of which `is_useful` accepts no draw.
 pub fn retain_random_faults(
     scenario: &mut Scenario,
-    is_useful: impl Fn(&FaultForm, &Fault) -> bool,
+    is_useful: impl Fn(&FaultTemplate, &Fault) -> bool,
 ) {
     let most = u8::try_from(scenario.replicas().max()).unwrap_or(u8::MAX);
     let all = &Vec::from_iter((0..most).map(Node));
@@ -49,8 +39,10 @@ pub fn retain_random_faults(
     let conditions = scenario.conditions.iter_mut().map(|it| &mut it.faults);
     let sources = scenario.nemesis.iter_mut().chain(conditions);
     let mut dice = PlanRng::new(0);
-    for entry in sources.flat_map(|it| &mut it.faults) {
-        let draw = |_| targets.draw(&entry.fault, &mut dice.stream(PlanKey::NemesisFault, 0));
+    let entries = sources.flat_map(|source| &mut source.faults);
+    let layers = scenario.layers.iter_mut().flat_map(|it| &mut it.steps);
+    for entry in entries.chain(layers.map(|step| &mut step.entry)) {
+        let draw = |_| targets.draw_fault(&entry.fault, &mut dice.stream(PlanKey::NemesisFault, 0));
         let mut samples = (0..SAMPLES).filter_map(draw);
         if !samples.any(|fault| is_useful(&entry.fault, &fault)) {
             entry.weight = 0;
@@ -60,9 +52,9 @@ pub fn retain_random_faults(
 
 /// Adds the numbers around the multiples of `thresholds` to the key counts of a scenario that preloads a
 /// varying number of keys. They start a little lower, because a state has a few other keys.
-#[doc(hidden)]
+
 pub fn add_thresholds(scenario: &mut Scenario, thresholds: &[u32]) {
-    let preloads = scenario.faults().any(|it| it.verb() == "preload");
+    let preloads = scenario.faults().any(|it| it.name() == "preload");
     let keys = scenario.workload.as_mut().and_then(|it| it.keys.as_mut());
     let Some(keys) = keys
         .map(|it| it.get_mut())
@@ -85,8 +77,8 @@ pub fn add_thresholds(scenario: &mut Scenario, thresholds: &[u32]) {
     }
 }
 
-/// Returns the situation that `seed` draws from an adaptive scenario.
-pub(crate) fn situation(scenario: &Scenario, seed: u64) -> Scenario {
+/// Returns the variant that `seed` draws from an adaptive scenario.
+pub(crate) fn variant(scenario: &Scenario, seed: u64) -> Scenario {
     let (mut scenario, mut dice) = (scenario.clone(), PlanRng::new(seed));
     if let Some(nemesis) = &mut scenario.nemesis {
         keep_some_entries(nemesis, &mut dice.stream(PlanKey::Swarm, 0));
@@ -104,12 +96,18 @@ pub(crate) fn situation(scenario: &Scenario, seed: u64) -> Scenario {
     for (position, condition) in (3..).zip(&mut scenario.conditions) {
         let die = &mut dice.stream(PlanKey::Swarm, position);
         draw_density(&mut condition.faults, die);
-        // A layer that changes the members makes the fault budget follow them, so only its own seeds may keep it.
-        if !occurs(
-            &condition.chance,
-            &mut dice.stream(PlanKey::Condition, position - 3),
-        ) {
+    }
+    // A layer that changes the members makes the fault budget follow them, so only its own seeds may keep it.
+    let mut is_absent =
+        |chance: &_, position| !occurs(chance, &mut dice.stream(PlanKey::Condition, position));
+    for (position, condition) in (0..).zip(&mut scenario.conditions) {
+        if is_absent(&condition.chance, position) {
             condition.faults.faults.clear();
+        }
+    }
+    for (position, layer) in (scenario.conditions.len()..).zip(&mut scenario.layers) {
+        if is_absent(&layer.chance, position) {
+            layer.steps.clear();
         }
     }
     scenario

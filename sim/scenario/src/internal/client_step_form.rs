@@ -5,15 +5,10 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::fault_form::form;
+use crate::internal::form::form;
 use crate::select::{Replica, ReplicaSelection};
 use crate::units::{Count, Diagnostic, Time};
 use crate::value::{Keyword, Ranged};
-
-/// Stands for an absent `key`, because the released field is not optional.
-pub(crate) fn no_key() -> String {
-    "\0".to_owned()
-}
 
 form!(
     /// The table of `invoke`.
@@ -22,9 +17,8 @@ form!(
         client: String,
         /// The operation: `get`, `put`, `append`, `cas` or `delete`, or a workload's `write` or `read`.
         op: String,
-        /// The key, or a single NUL if the step has none.
-        #[serde(default = "no_key")]
-        key: String,
+        /// The key. An operation of a user's workload has none.
+        key: Option<String>,
         /// The value to put or append.
         value: Option<String>,
         /// The value that a `cas` expects. `None` expects the key to be absent.
@@ -122,6 +116,7 @@ impl<'de> Deserialize<'de> for AllowedOutcomes {
 
 form!(
     /// The table of `expect`: one condition, and optionally `within` or `for`.
+    #[derive(Default)]
     ExpectForm {
         /// One of these replicas is the leader.
         leader: Option<ReplicaSelection>,

@@ -3,6 +3,8 @@
 //! Each condition is drawn independently of the others and of the rest of the scenario, so that
 //! they occur in every combination.
 
+use std::ops::Range;
+
 use serde::Deserialize;
 use synod_adapter::Span;
 use synod_adapter::ids::FaultNumber;
@@ -10,14 +12,16 @@ use synod_adapter::time::Instant;
 use toml::Spanned;
 
 use crate::choices::PPM_CERTAIN;
-use crate::fault_form::form;
+use crate::deserializer::deserialize;
+use crate::fault_template::{FaultTemplate, Toml};
+use crate::internal::form::form;
 use crate::internal::kinds::Trait;
-use crate::internal::model::{Nemesis, Scenario};
+use crate::internal::model::{Nemesis, NemesisFault, Scenario};
 use crate::internal::plan::faults::Targets;
 use crate::internal::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::internal::plan::{TimedFault, timeline};
-use crate::layers::{self, StepTiming};
-use crate::step_form::{FaultForm, NemesisFaultForm};
+use crate::problem::Problem;
+use crate::step_form::{NemesisFaultForm, read_list};
 use crate::steps::{Extent, StepConverter};
 use crate::units::{Rate, Time};
 use crate::value::Ranged;
@@ -39,63 +43,73 @@ form!(
     }
 );
 
+impl ConditionForm {
+    pub(crate) fn read(table: &mut Toml<'_>) -> Result<Self, Problem> {
+        Ok(Self {
+            fault: read_list(table, "fault", NemesisFaultForm::read)?,
+            ..deserialize(table)?
+        })
+    }
+}
+
 /// A validated `[[condition]]`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
+
 pub struct RandomCondition {
     /// The share of seeds that have the condition.
     pub chance: Ranged<Rate>,
     /// The faults of those seeds.
     pub faults: Nemesis,
-    /// For a `[[layer]]`, the timing of each fault. Otherwise empty.
-    pub(crate) steps: Vec<StepTiming>,
 }
 
 /// Whether only the script and the nemesis may have a fault, because its targets or its order matter to the fault budget.
-fn changes_the_scenario(fault: &FaultForm) -> bool {
-    let kind = fault.definition();
+fn changes_the_scenario(fault: &FaultTemplate) -> bool {
+    let kind = fault.kind;
     kind.has(Trait::DestroysData)
-        || kind.has(Trait::Operator) && fault.verb() != "reconfigure"
+        || kind.has(Trait::Operator) && fault.name() != "reconfigure"
         || kind.has(Trait::OptIn)
 }
 
 impl StepConverter<'_> {
     /// Converts a condition, and omits its invalid faults.
     pub(crate) fn condition(&mut self, spanned: Spanned<ConditionForm>) -> RandomCondition {
-        let place = spanned.span();
-        let form = spanned.into_inner();
-        if form.fault.is_empty() && self.extent == Extent::Whole {
+        self.require_faults(spanned.get_ref().fault.len(), spanned.span());
+        let ConditionForm {
+            chance,
+            every,
+            fault,
+        } = spanned.into_inner();
+        let entries = fault.into_iter();
+        let faults = entries
+            .filter_map(|entry| self.optional_fault(entry))
+            .collect();
+        let faults = Nemesis { every, faults };
+        RandomCondition { chance, faults }
+    }
+
+    pub(crate) fn require_faults(&mut self, count: usize, place: Range<usize>) {
+        if count == 0 && self.extent == Extent::Whole {
+            let title = "the layer or the condition has no faults";
             let help = "add a [[layer.step]] or a [[condition.fault]] below it";
-            self.report(
-                place,
-                "the layer or the condition has no faults",
-                "no fault",
-                help,
-            );
+            self.report(place, title, "no fault", help);
         }
-        let mut faults = Vec::new();
-        for entry in form.fault {
-            let place = entry.span();
-            match self.nemesis_fault(entry) {
-                Some(entry) if changes_the_scenario(&entry.fault) => self.report(
-                    place,
-                    format!(
-                        "a layer or a condition cannot have `{}`",
-                        entry.fault.verb()
-                    ),
-                    "not allowed here",
-                    "a fault that destroys data, replaces a member or changes versions, belongs in a \
-                     [[step]] or a [[nemesis.fault]]",
-                ),
-                entry => faults.extend(entry),
-            }
+    }
+
+    /// Converts a fault of a condition or a layer.
+    pub(crate) fn optional_fault(
+        &mut self,
+        form: Spanned<NemesisFaultForm>,
+    ) -> Option<NemesisFault> {
+        let (place, entry) = (form.span(), self.nemesis_fault(form)?);
+        if !changes_the_scenario(&entry.fault) {
+            return Some(entry);
         }
-        let every = form.every;
-        RandomCondition {
-            chance: form.chance,
-            faults: Nemesis { every, faults },
-            steps: Vec::new(),
-        }
+        let name = entry.fault.name();
+        let title = format!("a layer or a condition cannot have `{name}`");
+        let help = "a fault that destroys data, replaces a member or changes versions, belongs in a \
+                    [[step]] or a [[nemesis.fault]]";
+        self.report(place, title, "not allowed here", help);
+        None
     }
 }
 
@@ -103,7 +117,7 @@ pub(crate) fn occurs(chance: &Ranged<Rate>, die: &mut PlanStream<'_>) -> bool {
     die.between(1, PPM_CERTAIN.into()) <= die.value(chance)
 }
 
-/// Appends the faults of this seed's conditions to `timed`. Returns the time by which its layers postpone the heal.
+/// Appends the faults of this seed's conditions and layers to `timed`. Returns the time by which its layers postpone the heal.
 ///
 /// Each condition numbers its faults from the next multiple of 100 above [`NUMBER_BASE`]. A run so
 /// long that the numbers run out has no further faults of conditions.
@@ -114,31 +128,29 @@ pub(crate) fn draw(
     dice: &mut PlanRng,
     timed: &mut Vec<TimedFault>,
 ) -> Span {
-    let mut end = heal;
-    for (position, condition) in scenario.conditions.iter().enumerate() {
-        let mut die = dice.stream(PlanKey::Condition, position);
-        if !occurs(&condition.chance, &mut die) {
-            continue;
+    // Conditions and then layers share one sequence of random streams.
+    let mut positions = 0..;
+    let mut begin = |chance: &Ranged<Rate>, earlier: &[TimedFault]| {
+        let mut die = dice.stream(PlanKey::Condition, positions.next()?);
+        occurs(chance, &mut die).then(|| {
+            let numbers = earlier.iter().map(|fault| fault.number);
+            let highest = numbers.fold(NUMBER_BASE.max(scenario.nemesis_number_base()), Ord::max);
+            let own_dice = PlanRng::new(die.between(1, i64::MAX).unsigned_abs());
+            (FaultNumber((highest.0 / 100 + 1) * 100), own_dice)
+        })
+    };
+    for RandomCondition { chance, faults } in &scenario.conditions {
+        if let Some((above, mut dice)) = begin(chance, timed) {
+            timed.extend(timeline::draw(faults, targets, heal, above, &mut dice));
         }
-        let own_dice = &mut PlanRng::new(die.between(1, i64::MAX).unsigned_abs());
-        let numbers = timed.iter().map(|fault| fault.number.0);
-        let highest = numbers.fold(NUMBER_BASE.max(scenario.nemesis_number_base()).0, u16::max);
-        let above = FaultNumber((highest / 100 + 1) * 100);
-        if condition.steps.is_empty() {
-            timed.extend(timeline::draw(
-                &condition.faults,
-                targets,
-                heal,
-                above,
-                own_dice,
-            ));
-        } else {
-            let steps = layers::draw(condition, targets, above, own_dice);
-            end = steps
-                .iter()
-                .map(|step| step.at + step.hold + Span::from_millis(1))
-                .fold(end, Instant::max);
-            timed.extend(steps);
+    }
+    let mut end = heal;
+    for layer in &scenario.layers {
+        if let Some((above, mut dice)) = begin(&layer.chance, timed) {
+            for step in crate::layers::draw(layer, targets, above, &mut dice) {
+                end = end.max(step.at + step.hold + Span::from_millis(1));
+                timed.push(step);
+            }
         }
     }
     end - heal

@@ -88,7 +88,7 @@ impl DefaultSuite {
             return Self::of(library, sets);
         }
         for scenario in short.scenarios.iter_mut().filter(|it| it.weight == 0) {
-            scenario.weight = if scenario.is_adaptive() { 100 } else { 1 };
+            scenario.weight = if scenario.adaptive { 100 } else { 1 };
         }
         Ok(short)
     }
@@ -121,12 +121,6 @@ impl DefaultSuite {
             loaded: by_name,
             schedule: OnceLock::new(),
         })
-    }
-
-    /// Returns each scenario with its [content hash](crate::internal::load::Loaded::content_hash).
-    pub fn with_hashes(&self) -> impl Iterator<Item = (&Scenario, u64)> {
-        let scenarios = self.scenarios.iter();
-        scenarios.map(|scenario| (scenario, self.loaded[&scenario.name].content_hash))
     }
 
     /// Returns each scenario with its file and its warnings.
@@ -236,7 +230,7 @@ mod tests {
         let runs = runs_per_scenario(0..2000);
         assert!(!runs.contains(&0));
         let adaptive = runs.iter().zip(SUITE.scenarios());
-        let adaptive = adaptive.filter(|(_, scenario)| scenario.is_adaptive());
+        let adaptive = adaptive.filter(|(_, scenario)| scenario.adaptive);
         assert!(adaptive.map(|(runs, _)| runs).sum::<u32>() > 1000);
     }
 }

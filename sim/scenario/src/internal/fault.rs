@@ -1,15 +1,10 @@
-//! The faults of a plan and their targets.
-//!
-//! [`Fault`] is the released view of the faults in the registry (`kinds`), and cannot grow. A fault
-//! without a variant appears as a [`Fault::Reconfigure`] that changes nothing. [`Fault::kind`]
-//! returns its name, and it is run, printed and shrunk like any other.
+//! The faults of a plan, and the types of their values.
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 
-use crate::fault_spec::{FaultSpec, Value};
-use crate::internal::is_triggered;
-use crate::internal::kinds::Trait;
+pub use crate::planned_fault::Fault;
+pub use crate::trigger::{ProtocolStep, RareEvent, Trigger, TriggerEvent};
 
 /// The target replicas of a step or fault in a plan. The simulator resolves roles such as
 /// [`ReplicaTarget::Leader`] when the step runs; all other selections are names once the plan is drawn.
@@ -39,13 +34,15 @@ pub enum ReplicaTarget {
     Learners,
     /// The machines that are neither voters nor learners of that configuration.
     Spares,
+    /// The replica that fired the fault's own trigger, or else the latest trigger of the script.
+    Triggered,
 }
 
 impl ReplicaTarget {
     /// Returns whether resolving this target requires tracking accept acknowledgements.
     #[must_use]
     pub const fn needs_accept_tracking(&self) -> bool {
-        matches!(self, Self::Acknowledgers(_) | Self::Laggards(_)) && !is_triggered(self)
+        matches!(self, Self::Acknowledgers(_) | Self::Laggards(_))
     }
 
     /// Returns whether resolving this target requires reading the replicas' durable storage.
@@ -68,7 +65,12 @@ pub struct Side {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Partition {
     /// The listed sides cannot reach each other.
-    Groups(Vec<Side>),
+    Groups {
+        /// The sides, at least two.
+        sides: Vec<Side>,
+        /// Whether only the messages from the first side to the second are lost. There are then two sides.
+        is_one_way: bool,
+    },
     /// The links that a named shape cuts.
     Cut {
         /// The shape.
@@ -314,25 +316,6 @@ pub enum CrashTiming {
     Before(Trigger),
 }
 
-/// A trigger: an output that a replica is about to emit.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Trigger {
-    /// A message of one of these kinds to another replica; empty for any kind.
-    Send(Vec<String>),
-    /// An fsync of a file that has unsynced data and whose name has this prefix.
-    Sync(String),
-    /// This disk operation on a file whose name has this prefix.
-    Disk(DiskTriggerOp, String),
-    /// The accept acknowledgement that completes a quorum for a slot and ballot.
-    CompletesQuorum,
-    /// The first successful reply to a client from a leader that replaced another leader.
-    FirstAck,
-    /// A leader's next output after the step in which it proposed or recovered a membership change.
-    ChangeProposed,
-    /// A replica's first output after it has applied a membership change.
-    ChangeApplied,
-}
-
 /// A disk operation other than a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DiskTriggerOp {
@@ -359,7 +342,6 @@ impl CrashTiming {
 
 /// A change of the members that the operator wants the cluster to have.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct Reconfiguration {
     /// The new voters. With `None`, the voters stay.
     pub voters: Option<ReplicaTarget>,
@@ -373,187 +355,6 @@ pub struct Reconfiguration {
     pub force: bool,
     /// Whether removed machines are powered off once the change is complete.
     pub shut_down: bool,
-    /// A fault of a kind that has no variant of [`Fault`]. The other fields then change nothing.
-    pub(crate) added: Option<FaultSpec>,
-}
-
-impl Reconfiguration {
-    /// Returns the selectors that are set, each with its key in a scenario file.
-    pub fn selectors(&self) -> impl Iterator<Item = (&'static str, &ReplicaTarget)> {
-        let all = [
-            ("voters", &self.voters),
-            ("learners", &self.learners),
-            ("add", &self.add),
-            ("remove", &self.remove),
-        ];
-        all.into_iter()
-            .filter_map(|(key, who)| Some((key, who.as_ref()?)))
-    }
-
-    /// Returns the selectors that are set, mutably.
-    pub fn selectors_mut(&mut self) -> impl Iterator<Item = &mut ReplicaTarget> {
-        [
-            &mut self.voters,
-            &mut self.learners,
-            &mut self.add,
-            &mut self.remove,
-        ]
-        .into_iter()
-        .flatten()
-    }
-}
-
-/// A fault in a plan. When its hold expires the fault ends, and a crashed replica restarts.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Fault {
-    /// Partitions the network.
-    Partition(Partition),
-    /// Affects the links between replicas from `from` to `to`.
-    Links {
-        /// The senders.
-        from: ReplicaTarget,
-        /// The receivers.
-        to: ReplicaTarget,
-        /// The effect on each link.
-        fault: LinkFault,
-    },
-    /// Affects selected messages between replicas.
-    Messages {
-        /// The selection of messages.
-        aim: MessageFilter,
-        /// The effect on each selected message.
-        fault: MessageFault,
-    },
-    /// Kills processes. They restart when the hold expires.
-    Kill {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The point of the crash.
-        boundary: CrashTiming,
-    },
-    /// Cuts the power. The replicas restart when the hold expires.
-    PowerLoss {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The part of the unsynced data that survives the power loss.
-        keep: UnsyncedSurvival,
-        /// The point of the crash.
-        boundary: CrashTiming,
-    },
-    /// Tells replicas to start an election, as an operator would.
-    Campaign(ReplicaTarget),
-    /// Tells replicas to take a snapshot, as an operator would.
-    Snapshot(ReplicaTarget),
-    /// Makes the operator change the members of the cluster.
-    Reconfigure(Box<Reconfiguration>),
-    /// Makes the operator wipe machines and add them to the cluster as new members.
-    Replace(ReplicaTarget),
-    /// Kills founders and formats their disks again under their old identity. The processes restart
-    /// when the hold expires.
-    Reformat(ReplicaTarget),
-    /// Restarts replicas with the newest software.
-    Upgrade(ReplicaTarget),
-    /// Restarts replicas with the software of the current cluster version.
-    Rollback(ReplicaTarget),
-    /// Makes the operator raise the cluster version to this value.
-    RaiseVersion(u32),
-    /// Asks the leader to hand the leadership to the first of these replicas that does not lead.
-    Transfer(ReplicaTarget),
-    /// Pauses processes. Their clocks keep running.
-    Pause(ReplicaTarget),
-    /// Pauses processes and stops their clocks, as suspending a virtual machine does.
-    Suspend(ReplicaTarget),
-    /// Makes each input take time to handle: outputs are delayed and further inputs queue.
-    SlowCpu {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The time per input.
-        by: Span,
-    },
-    /// Makes fsyncs fail. Any part of the data that a failed fsync covered may be lost, although
-    /// reads may still return it.
-    SyncFailure {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The probability that an fsync fails, in parts per million.
-        ppm: u32,
-    },
-    /// Makes writes and directory operations fail. A failed operation may still have taken effect.
-    WriteFailure {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The probability that an operation fails, in parts per million.
-        ppm: u32,
-    },
-    /// Makes reads fail with an I/O error.
-    ReadFailure {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The probability that a read fails, in parts per million.
-        ppm: u32,
-    },
-    /// Makes writes that need new space fail.
-    DiskFull(ReplicaTarget),
-    /// Adds latency to every disk operation.
-    SlowDisk {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The extra time of each operation.
-        by: Span,
-    },
-    /// Blocks all disk operations until the fault ends.
-    DiskStall(ReplicaTarget),
-    /// Corrupts durable sectors.
-    BitRot {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The sectors to corrupt.
-        spots: SectorSelection,
-    },
-    /// Makes durable sectors unreadable until they are fully overwritten (latent sector errors).
-    SectorError {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The sectors to make unreadable.
-        spots: SectorSelection,
-    },
-    /// Sends one of the next writes to the wrong offset; the intended offset keeps its old data.
-    /// The corruption becomes visible after the file's next fsync.
-    MisdirectedWrite(ReplicaTarget),
-    /// Kills the process and replaces its disk with an empty one. The process restarts when the
-    /// hold expires.
-    DiskLoss(ReplicaTarget),
-    /// Changes the state machine's data without a command, in a way that no client can see.
-    Diverge(ReplicaTarget),
-    /// Steps the wall clock forwards or backwards.
-    ClockJump {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The signed size of the jump, in nanoseconds.
-        by: i64,
-    },
-    /// Changes the rate of the clocks.
-    ClockDrift {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The new rate error, in parts per million of true time.
-        ppm: i32,
-    },
-    /// A fault that starts when the trigger fires; see [`Fault::triggering_replicas`]. It ends when
-    /// its hold expires, even if the trigger never fired. A crash has [`CrashTiming::Before`] instead.
-    Before(Trigger, Box<Self>),
-    /// Lets writes that are in flight at a kill land later, possibly after the restarted process
-    /// has read the file. Without this fault they land at the kill or never.
-    LateWrites {
-        /// The target replicas.
-        who: ReplicaTarget,
-        /// The longest time from the kill until a write lands.
-        by: Span,
-    },
-    /// A slow, stalled or failing disk, restricted to the files whose name has this prefix.
-    OnFiles(String, Box<Self>),
-    /// Makes the workload's clients invoke extra operations without a pause.
-    Burst(Burst),
 }
 
 /// Extra operations of the workload.
@@ -565,121 +366,4 @@ pub struct Burst {
     pub concurrency: u32,
     /// Whether they all go to the hot key.
     pub hot: bool,
-}
-
-impl Fault {
-    /// Returns the trigger that the fault waits for, if any.
-    #[must_use]
-    pub const fn trigger(&self) -> Option<&Trigger> {
-        match self {
-            Self::Before(moment, _)
-            | Self::Kill {
-                boundary: CrashTiming::Before(moment),
-                ..
-            }
-            | Self::PowerLoss {
-                boundary: CrashTiming::Before(moment),
-                ..
-            } => Some(moment),
-            _ => None,
-        }
-    }
-
-    /// Returns the fault inside [`Fault::Before`], or else `self`.
-    #[must_use]
-    pub const fn without_trigger(&self) -> &Self {
-        match self {
-            Self::Before(_, fault) => fault,
-            other => other,
-        }
-    }
-
-    /// Returns the fault inside [`Fault::Before`], or else `self`, mutably.
-    #[must_use]
-    pub const fn without_trigger_mut(&mut self) -> &mut Self {
-        match self {
-            Self::Before(_, fault) => fault,
-            other => other,
-        }
-    }
-
-    /// Returns whether the fault affects a disk, or restarts a replica from its disk.
-    #[must_use]
-    pub const fn needs_storage(&self) -> bool {
-        self.definition().has(Trait::Storage)
-    }
-
-    /// Returns whether the fault is outside the fault model of `subject`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn exceeds_model_of(&self, subject: &dyn synod_adapter::process::Subject) -> bool {
-        self.definition().exceeds_model_of(subject) && !self.spec().get::<bool>("detectable")
-    }
-
-    /// Returns the fault inside [`Fault::OnFiles`] with its prefix, or else `self` with an empty one.
-    #[must_use]
-    pub const fn split_files(&self) -> (&Self, &str) {
-        match self {
-            Self::OnFiles(files, fault) => (fault, files.as_str()),
-            other => (other, ""),
-        }
-    }
-
-    /// Returns the replicas of a [`Fault::Before`] that each get the fault when they fire its
-    /// trigger. With `None`, the whole fault starts when any replica does.
-    #[must_use]
-    pub const fn triggering_replicas(&self) -> Option<&ReplicaTarget> {
-        match self.without_trigger() {
-            // The target of a transfer is not the replica that acts.
-            Self::Transfer(_) => None,
-            fault => match fault.target() {
-                Some(target) if is_triggered(target) => None,
-                target => target,
-            },
-        }
-    }
-
-    /// Returns the message kinds that the fault or its trigger names. The slice is empty if the
-    /// fault matches every kind or does not involve messages.
-    #[must_use]
-    pub fn message_kinds(&self) -> &[String] {
-        match (self.without_trigger(), self.trigger()) {
-            (Self::Messages { aim, .. }, _) if !aim.kinds.is_empty() => &aim.kinds,
-            (_, Some(trigger)) if !trigger.message_kinds().is_empty() => trigger.message_kinds(),
-            _ => match self.added_value("kind") {
-                Some(Value::Names(kinds)) => kinds,
-                _ => &[],
-            },
-        }
-    }
-
-    /// Returns the file name prefix that the fault or its trigger names. The prefix is empty if the
-    /// fault matches every file or does not involve files.
-    #[must_use]
-    pub fn file_prefix(&self) -> &str {
-        match (self.without_trigger(), self.trigger()) {
-            (_, Some(trigger)) if !trigger.file_prefix().is_empty() => trigger.file_prefix(),
-            (Self::BitRot { spots, .. } | Self::SectorError { spots, .. }, _) => &spots.files,
-            (Self::OnFiles(files, _), _) => files,
-            _ => match self.added_value("files") {
-                Some(Value::Text(files)) => files,
-                _ => "",
-            },
-        }
-    }
-
-    /// Returns whether any of the fault's targets satisfies `predicate`.
-    #[must_use]
-    pub fn any_target(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool {
-        self.spec()
-            .selections()
-            .into_iter()
-            .any(|(_, who)| predicate(who))
-    }
-
-    /// Returns the fault's key in a scenario file, which is also the name of its effect counter.
-    #[must_use]
-    pub const fn kind(&self) -> &'static str {
-        self.definition().key.name
-    }
 }

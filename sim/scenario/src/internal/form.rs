@@ -5,18 +5,23 @@
 
 use serde::Deserialize;
 use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
 use crate::choices::crash_point::CrashPoint;
-use crate::fault_form::form;
+use crate::deserializer::{deserialize, take};
+use crate::fault_template::{FaultTemplate, Toml};
 use crate::internal::conditions::ConditionForm;
 use crate::internal::fault::{FaultBudget, NonCoreFault};
+use crate::knobs::KnobsForm;
+use crate::layers::LayerForm;
 use crate::log_medium::LogMedium;
 use crate::overrides::OverrideForm;
+use crate::problem::Problem;
 use crate::reads::{LeaderReads, ReadMix};
 use crate::select::{Clients, Replicas};
-use crate::step_form::{NemesisFaultForm, StepForm};
+use crate::step_form::{NemesisFaultForm, StepForm, read_list, take_faults_in};
 use crate::subject_form::SubjectForm;
 use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
 use crate::value::{Choice, DistributionForm, PerReplica, Ranged, TimeBounds};
@@ -24,8 +29,20 @@ use crate::value::{Choice, DistributionForm, PerReplica, Ranged, TimeBounds};
 /// An optional value with its span in the source.
 pub type Maybe<T> = Option<Spanned<T>>;
 
+macro_rules! form {
+    ($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+        #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+        pub struct $name { $($(#[$attribute])* pub $field: $type,)* }
+    };
+}
+
+pub(crate) use form;
+
 form!(
     /// The top level of a scenario file.
+    #[derive(Default)]
     FileForm {
         /// The format version.
         format: Maybe<i64>,
@@ -39,6 +56,9 @@ form!(
         weight: Maybe<u32>,
         /// Whether each seed disables a random subset of faults and operations.
         swarm: Maybe<bool>,
+        /// Whether the scenario is fitted to the engine, and each seed draws a variant of it.
+        #[serde(default)]
+        adaptive: bool,
         /// The strategy for random decisions.
         strategy: Maybe<Choice<Strategy>>,
         /// The multiplier of the run's length.
@@ -48,6 +68,12 @@ form!(
         /// The `[cluster]` section.
         #[serde(default)]
         cluster: ClusterForm,
+        /// The keys of `[cluster]` that prepare the run, in the order in which they take effect.
+        #[serde(skip)]
+        setup: Vec<Spanned<FaultTemplate>>,
+        /// The `[knobs]` section.
+        #[serde(default)]
+        knobs: KnobsForm,
         /// The `[engine]` section.
         #[serde(default)]
         engine: EngineForm,
@@ -73,6 +99,9 @@ form!(
         /// The `[[condition]]` entries.
         #[serde(default)]
         condition: Vec<Spanned<ConditionForm>>,
+        /// The `[[layer]]` entries.
+        #[serde(default)]
+        layer: Vec<Spanned<LayerForm>>,
         /// The `[heal]` section.
         #[serde(default)]
         heal: HealForm,
@@ -86,6 +115,42 @@ form!(
         repro: Option<Repro>,
     }
 );
+
+/// The keys of `[repro]` that only inform the reader.
+pub(crate) const RECORDED_KEYS: [&str; 4] = ["exec", "server", "binary", "cpu"];
+
+impl FileForm {
+    /// Reads a validated document. [`FaultTemplate::read`] takes the faults, and serde all other keys.
+    pub(crate) fn read(document: Spanned<DeTable<'_>>) -> Result<Self, Problem> {
+        let file = &mut Spanned::new(document.span(), DeValue::Table(document.into_inner()));
+        // The recorded command is dropped here, so that no later code can run it.
+        let mut repro = take(file, "repro");
+        for key in RECORDED_KEYS {
+            repro.as_mut().and_then(|repro| take(repro, key));
+        }
+        let mut setup = take_faults_in(file, "cluster")?;
+        setup.reverse();
+        // The fields are evaluated in this order, so serde sees only the keys that remain.
+        Ok(Self {
+            setup,
+            repro: repro.as_ref().map(deserialize).transpose()?,
+            step: read_list(file, "step", StepForm::read)?,
+            nemesis: read_list(file, "nemesis", NemesisForm::read)?.pop(),
+            condition: read_list(file, "condition", ConditionForm::read)?,
+            layer: read_list(file, "layer", LayerForm::read)?,
+            ..deserialize(file)?
+        })
+    }
+}
+
+impl NemesisForm {
+    fn read(table: &mut Toml<'_>) -> Result<Self, Problem> {
+        Ok(Self {
+            fault: read_list(table, "fault", NemesisFaultForm::read)?,
+            ..deserialize(table)?
+        })
+    }
+}
 
 macro_rules! section {
     ($(#[$doc:meta])* $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* }) => {
@@ -291,6 +356,8 @@ section!(
     ChecksForm {
         /// The milestones that a sweep must reach.
         milestones: Vec<String>,
+        /// The engine's `sometimes` assertions that must hold in a sweep.
+        sometimes: Vec<String>,
         /// The check or failure class that is expected to fail.
         fails: String,
         /// The share of runs in which the expected failure must occur.

@@ -4,7 +4,7 @@
 //! lints, plans, reproducers, the shrinker and the simulator all work from that declaration:
 //!
 //! ```text
-//! TOML -> FaultTemplate --draw--> FaultSpec --start--> operations of a FaultHost
+//! TOML -> FaultTemplate --draw--> FaultSpec --apply--> operations of a FaultHost
 //!         (ranges, picks)         (values: printed and shrunk)
 //! ```
 //!
@@ -20,10 +20,11 @@ use synod_adapter::time::Span;
 
 use self::Trait::*;
 use crate::choices::PPM_CERTAIN;
+use crate::deserializer::deserialize;
 use crate::fault_class::FaultClass;
 pub use crate::fault_host::{Deferred, DiskImpairment, FaultHost, Operation};
 pub use crate::fault_spec::{FaultSpec, Renumber};
-use crate::fault_template::FaultTemplate;
+use crate::fault_template::{FaultTemplate, JointKeys, Options};
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::keys::faults::*;
 use crate::keys::{COUNT, RATE, TIME};
@@ -55,6 +56,7 @@ macro_rules! register {
 }
 
 pub use self::consume::consumed_feeds;
+pub(crate) use self::operator::change_of;
 
 // In the order of the reference page.
 register! {
@@ -129,6 +131,12 @@ pub struct FaultKind {
     /// `None` for an action such as `burst`, and for a fault that needs a capability of its own.
     pub(crate) class: Option<FaultClass>,
     pub(crate) traits: &'static [Trait],
+    /// The keys that are read and drawn together, after the others.
+    pub(crate) joint: Option<JointKeys>,
+    /// The key that is drawn before the others, which follow the table. Every plan depends on this order.
+    pub(crate) drawn_first: Option<&'static str>,
+    /// The keys that a reproducer omits if they are `false` or `""`. It stores a hash of its text.
+    pub(crate) unprinted_defaults: &'static [&'static str],
     /// Reports the errors that the key table cannot express.
     pub(crate) check: fn(&FaultTemplate, &Range<usize>, &mut StepConverter<'_>),
     /// Returns the title and the help of an error if the fault conflicts with the keys around it.
@@ -146,7 +154,9 @@ pub struct FaultKind {
     /// Returns the text after the fault's name in the event log, given the text of its targets.
     pub describe: fn(&FaultSpec, &str, Clocks) -> String,
     /// Applies the fault.
-    pub start: fn(&FaultSpec, &mut dyn FaultHost),
+    pub(crate) apply: fn(&FaultSpec, &mut dyn FaultHost),
+    /// Applies the fault to a host of a released program. No kind sets this.
+    pub start: crate::released::StartHook,
     /// Returns the variants that the shrinker tries. It also reduces every printed amount.
     pub(crate) simpler: fn(&FaultSpec) -> Vec<FaultSpec>,
     /// Adapts the fault to a smaller cluster. Returns `false` if it has no effect there.
@@ -160,6 +170,9 @@ impl FaultKind {
             written_in: "",
             class: None,
             traits: &[],
+            joint: None,
+            drawn_first: None,
+            unprinted_defaults: &[],
             check: |_, _, _| (),
             conflict: |_, _| None,
             lint: |_, _| (),
@@ -168,7 +181,8 @@ impl FaultKind {
             is_supported: |_| true,
             is_ruled_out: |_, _| false,
             describe: |_, whom, _| whom.to_owned(),
-            start: |fault, _| panic!("`{:?}` has no `start`", fault.kind),
+            apply: |fault, _| panic!("`{:?}` has no `apply`", fault.kind),
+            start: crate::released::START,
             simpler: FaultSpec::with_fewer_replicas,
             restrict: FaultSpec::restrict_replicas,
         }
@@ -176,6 +190,7 @@ impl FaultKind {
 
     /// Returns whether the kind has the trait `wanted`.
     #[must_use]
+    #[inline]
     pub const fn has(&self, wanted: Trait) -> bool {
         let mut index = 0;
         while index < self.traits.len() && self.traits[index] as u8 != wanted as u8 {
@@ -210,6 +225,12 @@ impl FaultKind {
             Some(table) => table.keys,
             None => &[],
         }
+    }
+
+    /// Returns whether `name` is one of the [`JointKeys`].
+    pub(crate) fn joins(&self, name: &str) -> bool {
+        let joint = self.joint.as_ref();
+        joint.is_some_and(|joint| joint.keys.iter().any(|key| key.name == name))
     }
 }
 

@@ -16,9 +16,6 @@ use crate::value::nearest;
 /// The folder that replaces the built-in library if it exists in the current directory.
 pub const FOLDER: &str = "scenarios";
 
-/// A scenario with its file. A built-in scenario has its path in the project.
-pub type Located = (PathBuf, Scenario);
-
 /// A collection of scenario files, which are loaded by name on demand.
 #[derive(Clone, Debug)]
 pub struct Library {
@@ -194,19 +191,6 @@ impl Library {
 /// Fails if the argument matches nothing or a scenario is invalid.
 pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
     resolve_with_warnings(argument, sets, names).map(scenarios)
-}
-
-/// As [`resolve`], and keeps each scenario's file.
-///
-/// # Errors
-/// See [`resolve`].
-pub fn resolve_with_paths(
-    argument: &str,
-    sets: &[String],
-    names: &Names,
-) -> Result<Vec<Located>, LoadError> {
-    let found = resolve_with_warnings(argument, sets, names)?.into_iter();
-    Ok(found.map(|loaded| (loaded.file, loaded.scenario)).collect())
 }
 
 /// As [`resolve`], and keeps the files and warnings.

@@ -11,28 +11,25 @@ use std::sync::Arc;
 use synod_adapter::process::Subject;
 use synod_reports::aliases::SCENARIOS;
 use toml::Spanned;
-use toml::de::{DeTable, DeValue};
+use toml::de::DeTable;
 
 use crate::aliases::{existing_file, respell};
 use crate::assignment::{Assignment, SetArgument};
 use crate::check;
 use crate::content_hash::content_hash;
-use crate::deserializer::deserialize;
 use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::internal::form::FileForm;
 use crate::internal::model::Scenario;
-use crate::layers::Layers;
 use crate::lint::{self, subject::ClockDemand};
 use crate::matrix::{self, Cell};
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
 use crate::prune;
-use crate::qualifiers;
 use crate::validate_keys;
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
+
 pub struct Loaded {
     /// The file. For a built-in scenario, its path in the project.
     pub file: PathBuf,
@@ -291,14 +288,13 @@ fn read_cell<'i>(
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {
-        let mut lowered = document;
-        let layers = Layers::lower(lowered.get_mut()).map_err(|error| vec![error])?;
-        let file = deserialize_file(lowered).map_err(|error| vec![error])?;
+        let mut file = FileForm::read(document).map_err(|error| vec![error])?;
+        file.knobs.values = knobs;
         let clock_demands = lint::subject::clock_demands(&file, source);
-        let mut scenario = check::check_with_warnings(name, file, source, warnings)?;
-        layers.attach(&mut scenario.conditions, source);
+        let mut scenario = check::check(name, file, source, warnings)?;
+        scenario.later_keys = crate::released::later_keys(whole.get_ref());
         let content_hash = content_hash(whole.get_ref(), &scenario);
-        scenario.own.extend(knobs);
+
         if !is_reproducer {
             let replicas = scenario.replicas().max();
             warnings.extend(crate::knobs::absent_replicas(whole.get_ref(), replicas));
@@ -310,50 +306,12 @@ fn read_cell<'i>(
         });
     }
     if prune::prune(document.get_mut(), &problems)
-        && Layers::lower(document.get_mut()).is_ok()
-        && let Ok(file) = deserialize_file(document)
+        && let Ok(file) = FileForm::read(document)
     {
         problems.extend(check::check_partly(name, file, source));
     }
     sort_by_position(&mut problems);
     Err(problems)
-}
-
-/// The keys of `[repro]` that only inform the reader.
-pub(crate) const RECORDED_KEYS: [&str; 4] = ["exec", "server", "binary", "cpu"];
-
-pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
-    crate::sometimes::lower(document.get_mut())?;
-    let adaptive = document.get_mut().remove("adaptive");
-    let mut options = crate::knobs::lower_chances(document.get_mut())?;
-    let added = qualifiers::lift(document.get_mut())?;
-    // The recorded command is dropped here, so that no later code can run it.
-    if let Some(DeValue::Table(repro)) = document.get_mut().get_mut("repro").map(Spanned::get_mut) {
-        for key in RECORDED_KEYS {
-            repro.remove(key);
-        }
-    }
-    let span = document.span();
-    let mut file: FileForm =
-        deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
-    qualifiers::attach(&mut file, added)?;
-    if let Some(flag) = adaptive
-        && deserialize::<bool>(&flag)?
-    {
-        options.insert(
-            crate::internal::adaptive::MARK.to_owned(),
-            crate::value::Choice(Vec::new()),
-        );
-    }
-    if !options.is_empty() {
-        let empty = || Spanned::new(0..0, Default::default());
-        file.subject
-            .get_or_insert_with(empty)
-            .get_mut()
-            .own
-            .extend(options);
-    }
-    Ok(file)
 }
 
 #[cfg(test)]

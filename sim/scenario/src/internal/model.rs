@@ -1,10 +1,13 @@
 //! The scenario model: a validated file whose ranges and picks have not been drawn yet.
 
+use std::collections::BTreeSet;
+
 use synod_adapter::ids::{Client, FaultNumber, Node};
 
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
 use crate::constants::DEFAULT_REPLICAS;
+pub use crate::fault_template::FaultTemplate;
 use crate::internal::client_step_form::{AllowedOutcome, SlotRange};
 use crate::internal::conditions::RandomCondition;
 use crate::internal::fault::FaultBudget;
@@ -13,14 +16,18 @@ use crate::internal::form::{
     NetworkForm, Repro, WorkloadForm,
 };
 use crate::internal::kinds::Trait;
+use crate::knobs::KnobsForm;
+use crate::layers::Layer;
 use crate::select::ReplicaSelection;
-pub use crate::step_form::FaultForm;
 use crate::step_form::HealScopeForm;
 use crate::subject_form::SubjectSettings;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
 
 /// A validated scenario. [`draw`](crate::internal::plan::draw::draw) turns it and a seed into a plan.
+///
+/// Invariant: every seed can be drawn without a panic, so each replica and client that a step names exists
+/// in the smallest cluster and workload.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Scenario {
     /// The folder and file name without the extension, such as `safety/stale-read`.
@@ -34,6 +41,8 @@ pub struct Scenario {
     /// Whether each seed disables some nemesis faults and operation types, and favours the ends of
     /// ranges (swarm testing, Groce et al., ISSTA 2012).
     pub swarm: bool,
+    /// Whether the scenario is fitted to the engine, and each seed draws a [variant](super::adaptive) of it.
+    pub adaptive: bool,
     /// The strategy for random decisions.
     pub strategy: Maybe<Choice<Strategy>>,
     /// The multiplier of the operation count, the heal time and the limits on time and events. The
@@ -45,6 +54,10 @@ pub struct Scenario {
     pub own: SubjectSettings,
     /// The cluster size and protocol timeouts.
     pub cluster: ClusterForm,
+    /// The keys of `[cluster]` that prepare the run, such as `learners`, in the order in which they take effect.
+    pub setup: Vec<FaultTemplate>,
+    /// The values and the chances of the engine's knobs.
+    pub knobs: KnobsForm,
     /// The settings that are passed to the system under test.
     pub engine: EngineForm,
     /// The latency and background network faults.
@@ -61,6 +74,8 @@ pub struct Scenario {
     pub nemesis: Option<Nemesis>,
     /// The further sources of faults that some seeds have.
     pub conditions: Vec<RandomCondition>,
+    /// The sequences of faults that some seeds have.
+    pub layers: Vec<Layer>,
     /// The forced outcomes of single messages and disk operations.
     pub overrides: Vec<Override>,
     /// The limit on corruption and disk loss, for both the nemesis and the script.
@@ -73,6 +88,8 @@ pub struct Scenario {
     pub end: EndForm,
     /// The origin of the run, if the file is a reproducer.
     pub repro: Option<Repro>,
+    /// The TOML of the settings for which the released types have no field. Only `released` reads it.
+    pub later_keys: String,
 }
 
 impl Scenario {
@@ -86,7 +103,7 @@ impl Scenario {
     /// [`Plan::follows_membership`](crate::internal::plan::Plan::follows_membership).
     #[must_use]
     pub fn follows_membership(&self) -> bool {
-        let is_change = |fault: &FaultForm| fault.definition().has(Trait::Membership);
+        let is_change = |fault: &FaultTemplate| fault.has(Trait::Membership);
         self.cluster.voters.is_some() || self.faults().any(is_change)
     }
 
@@ -119,25 +136,33 @@ impl Scenario {
         }
     }
 
-    /// Returns the faults of the script, those of the nemesis and the membership changes of conditions, without their qualifiers. The
-    /// entries that an adaptive scenario leaves out are omitted.
-    pub fn faults(&self) -> impl Iterator<Item = &FaultForm> {
-        let steps = self.steps.iter().filter_map(|step| {
-            if let Verb::Fault(fault) = &step.verb {
-                Some(fault)
-            } else {
-                None
-            }
-        });
-        let random = self.nemesis.iter().flat_map(|nemesis| &nemesis.faults);
-        let of_conditions = self.conditions.iter().flat_map(|it| &it.faults.faults);
-        let changes = of_conditions.filter(|entry| entry.fault.definition().has(Trait::Membership));
-        let random = random
+    /// Returns the faults of the setup, the script and the nemesis, and the membership changes of conditions and
+    /// layers. The entries that an adaptive scenario leaves out are omitted.
+    pub fn faults(&self) -> impl Iterator<Item = &FaultTemplate> {
+        let scripted = self.steps.iter().filter_map(|step| step.verb.fault());
+        let nemesis = self.nemesis.iter().flat_map(|nemesis| &nemesis.faults);
+        let conditions = self.conditions.iter().flat_map(|it| &it.faults.faults);
+        let layers = self.layers.iter().flat_map(|layer| &layer.steps);
+        let changes = conditions
+            .chain(layers.map(|step| &step.entry))
+            .filter(|entry| entry.fault.has(Trait::Membership));
+        let random = nemesis
             .chain(changes)
-            .filter(|entry| entry.weight > 0 || !self.is_adaptive());
-        steps
-            .chain(random.map(|entry| &entry.fault))
-            .map(FaultForm::unqualified)
+            .filter(|entry| entry.weight > 0 || !self.adaptive)
+            .map(|entry| &entry.fault);
+        self.setup.iter().chain(scripted).chain(random)
+    }
+
+    /// Returns the replicas that the corruption and disk loss faults name explicitly.
+    pub(crate) fn named_victims(&self) -> BTreeSet<Node> {
+        let mut named = BTreeSet::new();
+        let destructive = self.faults().filter(|fault| fault.has(Trait::DestroysData));
+        for selection in destructive.flat_map(FaultTemplate::selections) {
+            if let ReplicaSelection::Nodes(nodes) = selection {
+                named.extend(nodes);
+            }
+        }
+        named
     }
 }
 
@@ -181,7 +206,7 @@ pub enum When {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verb {
     /// Injects a fault.
-    Fault(FaultForm),
+    Fault(FaultTemplate),
     /// Ends faults.
     Heal(HealScopeForm),
     /// Starts replicas that are down or halted.
@@ -196,6 +221,17 @@ pub enum Verb {
     Sleep(Ranged<Time>),
 }
 
+impl Verb {
+    /// Returns the step's fault, or the route of its operation.
+    pub const fn fault(&self) -> Option<&FaultTemplate> {
+        match self {
+            Self::Fault(fault) => Some(fault),
+            Self::Invoke(invoke) => invoke.route.as_ref(),
+            _ => None,
+        }
+    }
+}
+
 /// A client operation in the script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Invoke {
@@ -207,6 +243,8 @@ pub struct Invoke {
     pub expect: Vec<AllowedOutcome>,
     /// Whether the script continues without waiting for the outcome.
     pub background: bool,
+    /// The keys that address one replica. With `None`, the client looks for the leader.
+    pub route: Option<FaultTemplate>,
 }
 
 /// An `expect` step.
@@ -267,5 +305,5 @@ pub struct NemesisFault {
     /// The fault's duration.
     pub hold: Ranged<Time>,
     /// The fault.
-    pub fault: FaultForm,
+    pub fault: FaultTemplate,
 }

@@ -17,10 +17,8 @@ mod reproducer_steps;
 pub(crate) mod reproducer_values;
 pub(crate) mod rng;
 pub mod run_length;
-#[doc(hidden)]
 pub mod samples;
-#[doc(hidden)]
-pub mod script;
+
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;
@@ -33,13 +31,19 @@ use synod_linearizability::history::operation::Call;
 use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::Override;
 use crate::choices::{Branch, Strategy};
-use crate::internal::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget, Trigger};
+use crate::internal::fault::{
+    Fault, FaultBudget, NonCoreFault, ProtocolStep, ReplicaTarget, TriggerEvent,
+};
 use crate::internal::kinds::Trait;
+use crate::knobs::KnobTable;
 use crate::reads::ReadWorkload;
 
 pub use entries::EntryDraw;
 
 /// The settings, workload and fault schedule of one run.
+///
+/// Invariant: a drawn plan is equal to the plan of its own [`reproducer`]. The shrinker discards a candidate
+/// that breaks this.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Plan {
     /// The scenario's name: its folder and file name without the extension, as in
@@ -51,6 +55,8 @@ pub struct Plan {
     pub strategy: Strategy,
     /// The cluster size and the engine settings.
     pub cluster: Cluster,
+    /// The knobs of the engine that differ from their defaults.
+    pub knobs: KnobTable,
     /// The latency and the background faults of the network.
     pub network: Network,
     /// The latency and capacity of the disks.
@@ -59,6 +65,8 @@ pub struct Plan {
     pub clocks: Vec<Clock>,
     /// The random client workload, which may be empty.
     pub workload: Workload,
+    /// The keys of `[cluster]` that prepare the run, in order. The workload, the script and the nemesis wait for them.
+    pub setup: Vec<Fault>,
     /// The scripted steps, in order. A step without a time starts when the previous one completes.
     pub script: Vec<Step>,
     /// The faults that start at fixed times, sorted by time.
@@ -81,16 +89,23 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Returns all planned faults: those of the nemesis, then those of the script.
+    /// Returns all planned faults: those of the nemesis, then those of the setup and the script.
+    #[inline]
     pub fn faults(&self) -> impl Iterator<Item = &Fault> {
-        let scripted = self.script.iter().filter_map(|step| match &step.verb {
-            Verb::Inject { fault, .. } => Some(fault),
-            _ => None,
-        });
-        self.nemesis
+        let scripted = self
+            .script
             .iter()
-            .map(|timed| &timed.fault)
-            .chain(scripted)
+            .filter_map(|step| Some(step.verb.fault()?.1));
+        let timed = self.nemesis.iter().map(|timed| &timed.fault);
+        timed.chain(&self.setup).chain(scripted)
+    }
+
+    /// As [`faults`](Self::faults), mutably.
+    pub fn faults_mut(&mut self) -> impl Iterator<Item = &mut Fault> {
+        let verbs = self.script.iter_mut().map(|step| &mut step.verb);
+        let scripted = verbs.filter_map(|verb| Some(verb.fault_mut()?.1));
+        let timed = self.nemesis.iter_mut().map(|timed| &mut timed.fault);
+        timed.chain(&mut self.setup).chain(scripted)
     }
 
     /// Clears the source line numbers of the steps, which do not affect the run.
@@ -105,11 +120,8 @@ impl Plan {
     /// Returns whether a fault or step depends on which replicas accepted a value.
     #[must_use]
     pub fn depends_on_accepts(&self) -> bool {
-        let awaits_quorum = |fault: &Fault| {
-            fault
-                .trigger()
-                .is_some_and(|it| it.split_nth().0 == Trigger::CompletesQuorum)
-        };
+        let quorum = TriggerEvent::Protocol(ProtocolStep::CompletesQuorum);
+        let awaits_quorum = |fault: &Fault| fault.awaited_event() == Some(&quorum);
         self.any_selector(ReplicaTarget::needs_accept_tracking) || self.faults().any(awaits_quorum)
     }
 
@@ -132,7 +144,7 @@ impl Plan {
     /// be replaced.
     #[must_use]
     pub fn changes_membership(&self) -> bool {
-        let is_change = |fault: &Fault| fault.definition().has(Trait::Membership);
+        let is_change = |fault: &Fault| fault.has(Trait::Membership);
         self.cluster.founders().len() < usize::from(self.cluster.replicas)
             || self.faults().any(is_change)
     }
@@ -144,8 +156,8 @@ impl Plan {
     pub fn follows_membership(&self) -> bool {
         // Any raise but the first may be a stop, which the checkers must follow like a change.
         let is_later_raise = |fault: &Fault| {
-            matches!(fault.without_trigger(), Fault::RaiseVersion(3..))
-                || fault.definition().has(Trait::RaisesVersion)
+            fault.kind() == "raise-version" && fault.spec.get::<u32>("version") >= 3
+                || fault.has(Trait::RaisesVersion)
         };
         self.cluster.voters.is_some()
             || self.changes_membership()
@@ -155,7 +167,7 @@ impl Plan {
     /// Returns whether the run depends on the membership and the versions that replicas report.
     #[must_use]
     pub fn uses_operator(&self) -> bool {
-        let needs_status = |fault: &Fault| fault.definition().has(Trait::Operator);
+        let needs_status = |fault: &Fault| fault.has(Trait::Operator);
         let expects_status = |step: &Step| {
             matches!(
                 step.verb,
@@ -415,6 +427,8 @@ pub enum Verb {
         expect: Vec<ExpectedOutcome>,
         /// Whether the step completes at once, instead of when the operation does.
         background: bool,
+        /// The replica that gets the operation. With `None`, the client looks for the leader.
+        route: Option<Route>,
     },
     /// Waits for a condition, or requires it to keep holding.
     Expect {
@@ -427,6 +441,38 @@ pub enum Verb {
     },
     /// Waits for this duration.
     Sleep(Span),
+}
+
+/// The keys with which an `invoke` addresses one replica. They act as a fault just before the operation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Route {
+    /// The number of the step.
+    pub number: FaultNumber,
+    /// The `invoke-at` fault.
+    pub fault: Fault,
+    /// The `hold` of the step. It has no effect on the operation, but a reproducer keeps it.
+    pub hold: Option<Span>,
+}
+
+impl Verb {
+    /// Returns the step's fault or the route of its operation, with its number.
+    #[inline]
+    pub fn fault(&self) -> Option<(FaultNumber, &Fault)> {
+        match self {
+            Self::Inject { number, fault, .. } => Some((*number, fault)),
+            Self::Invoke { route, .. } => route.as_ref().map(|it| (it.number, &it.fault)),
+            _ => None,
+        }
+    }
+
+    /// As [`fault`](Self::fault), mutably.
+    pub fn fault_mut(&mut self) -> Option<(&mut FaultNumber, &mut Fault)> {
+        match self {
+            Self::Inject { number, fault, .. } => Some((number, fault)),
+            Self::Invoke { route, .. } => route.as_mut().map(|it| (&mut it.number, &mut it.fault)),
+            _ => None,
+        }
+    }
 }
 
 /// The class of faults that a `heal` step ends.
@@ -490,7 +536,7 @@ pub enum Expectation {
 
 /// The parts of a configuration that a script waits for. A part that is `None` may have any value.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
+
 pub struct ExpectedConfiguration {
     /// The voters.
     pub voters: Option<ReplicaTarget>,
@@ -625,6 +671,8 @@ pub struct Checks {
     /// The milestones that must be reached in some run of a sweep, or in every run if the script
     /// has no randomness.
     pub milestones: Vec<String>,
+    /// The engine's `sometimes` assertions that must hold likewise.
+    pub sometimes: Vec<String>,
     /// The name of the check that is expected to fail, as in the `negative/` scenarios.
     pub expect_failure: Option<String>,
     /// The minimum share of a sweep's runs, in parts per million, that must show the expected

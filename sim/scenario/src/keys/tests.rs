@@ -6,19 +6,19 @@ use toml::Value;
 use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
-use crate::fault_form::ClientShare;
 use crate::internal::client_step_form::AllowedOutcome;
 use crate::internal::form::FileForm;
-use crate::internal::kinds::FAULT_KEYS;
+use crate::internal::kinds::{self, FAULT_KEYS};
 use crate::internal::load::{Loaded, parse_with_warnings};
 use crate::internal::plan::draw::draw;
 use crate::internal::plan::{Plan, Verb};
 use crate::key_types::{Key, Table, ValueKind, keywords};
 use crate::names::NameCategory;
+use crate::partition_form::ClientShare;
 use crate::problem::{LoadError, Problem, Source};
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::test_names::names;
-use crate::{matrix, qualifiers, validate_keys};
+use crate::{matrix, validate_keys};
 
 /// The keys that lead from the top level to a table, each with the table that contains it.
 #[derive(Clone, Default)]
@@ -151,21 +151,17 @@ fn samples(key: &Key) -> Vec<String> {
 
 fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
     let file = DeValue::parse(text).unwrap();
-    let mut table = file.get_ref().as_table().unwrap().clone();
-    crate::layers::Layers::lower(&mut table)?;
-    crate::internal::load::deserialize_file(toml::Spanned::new(file.span(), table))
+    let table = file.get_ref().as_table().unwrap().clone();
+    FileForm::read(toml::Spanned::new(file.span(), table))
 }
 
 #[test]
 fn serde_structs_have_exactly_the_declared_keys() {
     for (path, table) in all_tables() {
-        // Layers, knobs, and kinds without a released form, have no struct.
+        // These tables are read by their declared keys, and have no struct.
         let parent = path.0.last().map_or("", |(_, key)| key.name);
-        if qualifiers::added_kinds().any(|kind| kind.key.name == parent)
-            || path
-                .0
-                .first()
-                .is_some_and(|(_, key)| ["layer", "knobs"].contains(&key.name))
+        if kinds::all().any(|kind| kind.key.name == parent)
+            || ["restart", "resume"].contains(&parent)
         {
             continue;
         }
@@ -177,19 +173,13 @@ fn serde_structs_have_exactly_the_declared_keys() {
         // The matrix is expanded before deserialization.
         keys.remove(matrix::KEY);
         // The loader drops a reproducer's command.
-        keys.retain(|key| !crate::internal::load::RECORDED_KEYS.contains(key));
-        // These travel in other keys.
-        keys.retain(|key| {
-            !["adaptive", "sometimes", "logs", "rare", "layer", "knobs"].contains(key)
-        });
-        keys.retain(|key| (parent, *key) != ("when", "nth"));
-        keys.retain(|key| !qualifiers::lifted_keys(parent).contains(key));
-        for kind in qualifiers::added_kinds() {
+        keys.retain(|key| !crate::internal::form::RECORDED_KEYS.contains(key));
+        for kind in kinds::all() {
             keys.retain(|key| !(table.verbs && *key == kind.key.name));
             let is_added = |name: &str| kind.keys().iter().any(|key| key.name == name);
             keys.retain(|key| !(kind.written_in == parent && !kind.key.verb && is_added(key)));
         }
-        keys.extend(table.verbs.then_some(qualifiers::KEY));
+
         assert_eq!(fields, keys, "{path:?}");
     }
 }

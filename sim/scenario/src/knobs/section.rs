@@ -5,14 +5,12 @@ use synod_adapter::assert::internal::{Knob, knobs};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{CHANCE, DEFAULT, PREFIX, REPLICA_CHANCE};
+use super::{CHANCE, DEFAULT, KnobTable, REPLICA_CHANCE};
 use crate::deserializer::deserialize;
 use crate::key_types::{Table, keys};
 use crate::keys::RATE;
 use crate::problem::Problem;
-use crate::subject_form::SubjectSettings;
-use crate::units::Rate;
-use crate::value::{Choice, Ranged, suggest};
+use crate::value::suggest;
 
 pub(crate) const KEY: &str = "knobs";
 
@@ -32,14 +30,11 @@ pub(crate) static TABLE: Table = Table::new(
     },
 );
 
-/// Removes the keys that name knobs from `document`, and returns the options that carry them.
-pub(crate) fn take_values(
-    document: &mut DeTable<'_>,
-    problems: &mut Vec<Problem>,
-) -> SubjectSettings {
-    let mut options = SubjectSettings::new();
+/// Removes the keys that name knobs from `document`, and returns their values.
+pub(crate) fn take_values(document: &mut DeTable<'_>, problems: &mut Vec<Problem>) -> KnobTable {
+    let mut table = KnobTable::new();
     let Some(DeValue::Table(section)) = document.get_mut(KEY).map(Spanned::get_mut) else {
-        return options;
+        return table;
     };
     for (name, value) in std::mem::take(section) {
         if TABLE.key(name.get_ref()).is_some() {
@@ -51,7 +46,7 @@ pub(crate) fn take_values(
             .filter(|knob| knob.name == name.get_ref())
             .map(|knob| read(knob, &value));
         match readings.reduce(Result::or) {
-            Some(Ok(values)) => options.extend(values),
+            Some(Ok(values)) => table.extend(values),
             Some(Err(problem)) => problems.push(problem),
             None => {
                 let known = knobs()
@@ -71,7 +66,7 @@ pub(crate) fn take_values(
             }
         }
     }
-    options
+    table
 }
 
 /// Returns a warning for each value that `document` gives to a replica beyond the first `replicas`.
@@ -98,9 +93,8 @@ pub(crate) fn absent_replicas(document: &DeTable<'_>, replicas: i64) -> Vec<Prob
         .collect()
 }
 
-fn read(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<SubjectSettings, Problem> {
-    let option =
-        |suffix: &str, text: String| (format!("{PREFIX}{}{suffix}", knob.name), Choice(vec![text]));
+fn read(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<KnobTable, Problem> {
+    let shared = |values| Ok([((knob.name, None), values)].into());
     let replicas = match value.get_ref() {
         DeValue::Table(replicas) if knob.is_per_replica => replicas,
         DeValue::Table(_) => {
@@ -112,37 +106,35 @@ fn read(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<SubjectSettings, Pr
                 format!("all replicas share this knob: write {name} = {low}"),
             ));
         }
-        DeValue::String(word) if word == DEFAULT => {
-            return Ok([option("", DEFAULT.to_owned())].into());
-        }
-        _ => return Ok([option("", read_number(knob, value)?)].into()),
+        DeValue::String(word) if word == DEFAULT => return shared(Vec::new()),
+        _ => return shared(vec![read_number(knob, value)?]),
     };
-    let mut options = SubjectSettings::new();
+    let mut table = KnobTable::new();
     for (replica, value) in replicas {
-        if (0..9).all(|number| Node(number).to_string() != *replica.get_ref()) {
+        let Some(node) = crate::select::node(replica.get_ref()) else {
             return Err(Problem::at(
                 replica.span(),
                 format!("there is no replica `{replica}`"),
                 "unknown replica",
                 "write r1 to r9",
             ));
-        }
+        };
         let values: Result<Vec<_>, _> = match value.get_ref() {
             DeValue::Array(list) if !list.is_empty() => {
                 list.iter().map(|it| read_number(knob, it)).collect()
             }
             _ => read_number(knob, value).map(|it| vec![it]),
         };
-        options.extend([option(&format!(".{replica}"), values?.join(", "))]);
+        table.insert((knob.name, Some(node)), values?);
     }
-    Ok(options)
+    Ok(table)
 }
 
-fn read_number(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<String, Problem> {
+fn read_number(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<u64, Problem> {
     let number = deserialize::<u64>(value)
         .ok()
         .filter(|number| knob.range.contains(number));
-    number.map(|number| number.to_string()).ok_or_else(|| {
+    number.ok_or_else(|| {
         let (name, low, high) = (knob.name, knob.range.start(), knob.range.end());
         let help = match knob.is_per_replica {
             true => format!("write {name} = {low}, {name} = \"{DEFAULT}\", {name}.r1 = {low} or {name}.r1 = [{low}, {high}]"),
@@ -150,20 +142,4 @@ fn read_number(knob: &Knob, value: &Spanned<DeValue<'_>>) -> Result<String, Prob
         };
         Problem::at(value.span(), format!("the knob `{name}` takes an integer from {low} to {high}"), "invalid value", help)
     })
-}
-
-/// Removes the rest of the section. Returns an option for each chance, which lists the ends of its ranges.
-pub(crate) fn lower_chances(document: &mut DeTable<'_>) -> Result<SubjectSettings, Problem> {
-    let mut options = SubjectSettings::new();
-    if let Some(DeValue::Table(section)) = document.remove(KEY).map(Spanned::into_inner) {
-        for (key, value) in &section {
-            let chance: Ranged<Rate> = deserialize(value)?;
-            let ends = chance
-                .options()
-                .iter()
-                .flat_map(|(low, high)| [low.to_string(), high.to_string()]);
-            options.insert(format!("{PREFIX}{key}"), Choice(ends.collect()));
-        }
-    }
-    Ok(options)
 }

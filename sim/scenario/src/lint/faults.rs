@@ -5,48 +5,53 @@ use std::ops::Range;
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
-use crate::fault_form::WhenForm;
 use crate::fault_template::FaultTemplate;
-use crate::internal::TRIGGERED_SELECTION;
 use crate::internal::fault::DiskTriggerOp;
 use crate::internal::form::{FileForm, Maybe};
 use crate::internal::kinds::Trait;
 use crate::internal::model::is_unlimited;
 use crate::problem::{Problem, Source};
 use crate::select::ReplicaSelection;
-use crate::step_form::FaultForm;
+use crate::trigger::TriggerForm;
 use crate::units::Time;
 use crate::value::Ranged;
 use crate::workload;
 
 /// A fault of a step or of the nemesis, with its span in the source.
 pub(super) struct WrittenFault<'a> {
-    pub fault: FaultForm,
+    pub fault: &'a FaultTemplate,
     pub place: Range<usize>,
     hold: &'a Maybe<Ranged<Time>>,
-    /// The trigger, unless the struct of `fault` has a field for it.
-    when: Option<&'a WhenForm>,
+    /// Whether the fault belongs to a condition or a layer.
+    pub is_optional: bool,
 }
 
 /// Returns all faults of a file.
-pub(super) fn written(file: &FileForm) -> Vec<WrittenFault<'_>> {
-    let steps = file.step.iter().map(Spanned::get_ref);
-    let steps = steps.map(|step| (step.clone().take_faults(), &step.hold, &step.qualifiers));
-    let random = file.nemesis.iter().flat_map(|it| &it.get_ref().fault);
-    let conditions = file.condition.iter().flat_map(|it| &it.get_ref().fault);
-    let random = random.chain(conditions).map(Spanned::get_ref);
-    let random = random.map(|entry| (entry.clone().take_faults(), &entry.hold, &entry.qualifiers));
-    let each = steps.chain(random).flat_map(|(faults, hold, qualifiers)| {
-        let when = qualifiers.as_ref().and_then(|it| it.when.as_ref());
-        let faults = faults.into_iter();
-        faults.map(move |(_, place, fault)| WrittenFault {
-            fault,
-            place,
+pub(super) fn written<'a>(file: &'a FileForm) -> Vec<WrittenFault<'a>> {
+    let mut all = Vec::new();
+    let mut add = |faults: &'a [Spanned<FaultTemplate>], hold, is_optional| {
+        all.extend(faults.iter().map(|fault| WrittenFault {
+            fault: fault.get_ref(),
+            place: fault.span(),
             hold,
-            when,
-        })
-    });
-    each.collect()
+            is_optional,
+        }));
+    };
+    add(&file.setup, &None, false);
+    for step in file.step.iter().map(Spanned::get_ref) {
+        add(&step.faults, &step.hold, false);
+        add(step.route.as_slice(), &None, false);
+    }
+    for entry in file.nemesis.iter().flat_map(|it| &it.get_ref().fault) {
+        add(&entry.get_ref().faults, &entry.get_ref().hold, false);
+    }
+    for entry in file.condition.iter().flat_map(|it| &it.get_ref().fault) {
+        add(&entry.get_ref().faults, &entry.get_ref().hold, true);
+    }
+    for step in file.layer.iter().flat_map(|it| &it.get_ref().step) {
+        add(&step.get_ref().faults, &step.get_ref().hold, true);
+    }
+    all
 }
 
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
@@ -54,19 +59,11 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     let workload = file.workload.as_ref().map(Spanned::get_ref);
     let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
     let faults = written(file);
-    let is_change = |it: &WrittenFault<'_>| it.fault.definition().has(Trait::Membership);
+    let is_change = |it: &WrittenFault<'_>| it.fault.has(Trait::Membership);
     let has_fixed_members = file.cluster.voters.is_none() && !faults.iter().any(is_change);
-    let rolls_back = faults
-        .iter()
-        .any(|it| matches!(it.fault, FaultForm::Rollback(_)));
-    let steps = file.step.iter().flat_map(|it| {
-        it.get_ref()
-            .clone()
-            .take_faults()
-            .into_iter()
-            .map(move |(.., fault)| fault.qualified(it.get_ref().qualifiers.clone()))
-    });
-    let has_script_trigger = { steps }.any(|it| it.template().has_trigger());
+    let rolls_back = faults.iter().any(|it| it.fault.name() == "rollback");
+    let mut scripted = file.step.iter().flat_map(|step| &step.get_ref().faults);
+    let has_script_trigger = scripted.any(|fault| fault.get_ref().trigger().is_some());
     for written in faults {
         let mut lint = FaultLint {
             source,
@@ -76,26 +73,19 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
             has_fixed_members,
             has_old_software: file.cluster.version.is_some() || rolls_back,
-            is_adaptive: file.subject.as_ref().is_some_and(|it| {
-                it.get_ref()
-                    .own
-                    .contains_key(crate::internal::adaptive::MARK)
-            }),
+            is_adaptive: file.adaptive,
             place: written.place,
             warnings,
         };
-        let fault = written.fault.template();
-        lint.triggered(
-            &fault,
-            has_script_trigger || fault.has_trigger() || written.when.is_some(),
-        );
-        lint.targets(&fault);
+        let fault = written.fault;
+        lint.triggered(fault, has_script_trigger || fault.trigger().is_some());
+        lint.targets(fault);
         if has_fixed_members {
-            lint.victim_count(&fault);
+            lint.victim_count(fault);
         }
-        (fault.kind.lint)(&fault, &mut lint);
-        lint.trigger(fault.when.as_ref().or(written.when));
-        lint.hold(&written.fault, written.hold);
+        (fault.kind.lint)(fault, &mut lint);
+        lint.trigger(fault.trigger());
+        lint.hold(fault, written.hold);
     }
 }
 
@@ -162,7 +152,7 @@ impl FaultLint<'_> {
     }
 
     fn triggered(&mut self, fault: &FaultTemplate, can_fire: bool) {
-        if !can_fire && fault.selections().contains(&TRIGGERED_SELECTION) {
+        if !can_fire && fault.selections().contains(&ReplicaSelection::Triggered) {
             self.warn(
                 "`triggered` selects no replica, because no step has a trigger",
                 "add `when` to this fault or to an earlier step",
@@ -191,9 +181,9 @@ impl FaultLint<'_> {
         }
     }
 
-    fn hold(&mut self, fault: &FaultForm, hold: &Maybe<Ranged<Time>>) {
+    fn hold(&mut self, fault: &FaultTemplate, hold: &Maybe<Ranged<Time>>) {
         let Some(hold) = hold else { return };
-        let restarts = fault.definition().has(Trait::Restarts);
+        let restarts = fault.has(Trait::Restarts);
         if !restarts && !fault.is_instant() && hold.get_ref().max() == 0 {
             let title = "the fault's `hold` is zero";
             self.warn_at(hold.span(), title, "write hold = \"500ms\"");
@@ -210,12 +200,12 @@ impl FaultLint<'_> {
         }
     }
 
-    pub fn trigger(&mut self, when: Option<&WhenForm>) {
+    fn trigger(&mut self, when: Option<&TriggerForm>) {
         let Some(when) = when else { return };
         let mut operations = when.disk.iter().flat_map(|disk| &disk.0);
         let names_file =
             when.between.is_some() || operations.any(|it| *it != DiskTriggerOp::SyncDir);
-        if !when.file_prefix().is_empty() && !names_file {
+        if when.file.as_ref().is_some_and(|file| !file.is_empty()) && !names_file {
             self.warn(
                 "`file` is set, but the trigger does not involve a file",
                 "remove `file`, or write when = { disk = \"write\", file = \"log\" }",

@@ -2,10 +2,11 @@
 
 use toml::Spanned;
 
+use crate::fault_template::FaultTemplate;
 use crate::internal::form::{FileForm, Maybe};
 use crate::internal::kinds::Trait;
 use crate::problem::Problem;
-use crate::step_form::{FaultForm, HealScopeForm, StepForm};
+use crate::step_form::{HealScopeForm, StepForm};
 use crate::units::Time;
 use crate::value::Ranged;
 
@@ -24,17 +25,9 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
             .hold
             .as_ref()
             .map(|it| start.saturating_add(it.get_ref().min()));
-        // With a trigger, `hold` is only the time for which the fault waits.
-        let faults = step
-            .clone()
-            .take_faults()
-            .into_iter()
-            .filter(|it| acts_at_end(&it.2));
+        let faults = step.faults.iter().filter(acts_at_end);
         let rest = &file.step[index + 1..];
-        late.extend(
-            faults
-                .filter(|_| step.qualifiers.is_none() && lasts_until_heal(start, end, rest, heal)),
-        );
+        late.extend(faults.filter(|_| lasts_until_heal(start, end, rest, heal)));
         start = start.saturating_add(least(&step.sleep));
     }
     let nemesis = file
@@ -50,25 +43,20 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
     for (first, entries) in nemesis.chain(conditions) {
         for entry in entries.iter().map(Spanned::get_ref) {
             let end = first.saturating_add(least(&entry.hold));
-            let faults = entry
-                .clone()
-                .take_faults()
-                .into_iter()
-                .filter(|it| acts_at_end(&it.2));
-            late.extend(faults.filter(|_| {
-                entry.qualifiers.is_none() && lasts_until_heal(0, Some(end), &file.step, heal)
-            }));
+            let faults = entry.faults.iter().filter(acts_at_end);
+            late.extend(faults.filter(|_| lasts_until_heal(0, Some(end), &file.step, heal)));
         }
     }
-    for (name, place, _) in late {
+    for fault in late {
+        let (name, place) = (fault.get_ref().name(), fault.span());
         let title = format!("`{name}` lasts until the heal");
         let help = "it acts when it ends: give it a `hold` that expires before `heal.at`";
         warnings.push(Problem::at(place, title, "no effect", help));
     }
 }
 
-const fn acts_at_end(fault: &FaultForm) -> bool {
-    fault.definition().has(Trait::ActsAtEnd)
+fn acts_at_end(fault: &&Spanned<FaultTemplate>) -> bool {
+    fault.get_ref().has(Trait::ActsAtEnd)
 }
 
 /// Returns whether the heal comes first for a fault that expires at `end` or later, if at all. The

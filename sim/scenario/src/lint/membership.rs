@@ -1,23 +1,22 @@
 //! Roles that select no replica, given the scenario's members.
 
 use super::faults::written;
+use crate::fault_template::FaultTemplate;
 use crate::internal::form::FileForm;
 use crate::problem::Problem;
 use crate::select::ReplicaSelection;
-use crate::step_form::FaultForm;
 
 pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
     let faults = written(file);
-    let any = |predicate: fn(&FaultForm) -> bool| faults.iter().any(|it| predicate(&it.fault));
-    let has_learners = any(|it| it.template().selection("learners").is_some());
-    let has_spares = file.cluster.voters.is_some() || any(|it| it.verb() == "reconfigure");
+    let any = |predicate: fn(&FaultTemplate) -> bool| faults.iter().any(|it| predicate(it.fault));
+    let has_learners = any(|it| it.selection("learners").is_some());
+    let has_spares = file.cluster.voters.is_some() || any(|it| it.name() == "reconfigure");
     for written in &faults {
         let mut warn = |title: &str, help: &str| {
             warnings.push(Problem::at(written.place.clone(), title, "no effect", help));
         };
-        written
-            .fault
-            .for_each_selection(&mut |select| match select {
+        for select in written.fault.selections() {
+            match select {
                 ReplicaSelection::Learners if !has_learners => warn(
                     "the cluster never has learners",
                     "add a step such as reconfigure = { learners = [\"r3\"] }",
@@ -27,6 +26,7 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
                     "list fewer than all replicas as `voters` in [cluster]",
                 ),
                 _ => {}
-            });
+            }
+        }
     }
 }

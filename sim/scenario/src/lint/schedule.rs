@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::constants::HEAL_AT;
 use crate::internal::form::FileForm;
 use crate::problem::{Problem, Source};
-use crate::units::{Time, show};
+use crate::units::{Rate, Time, show};
 use crate::value::Ranged;
 
 /// Returns `heal.at` or its default, before `longer` applies.
@@ -35,16 +35,17 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     {
         let (place, form) = (condition.span(), condition.get_ref());
         warnings.extend(too_late("condition", place.clone(), &form.every, heal));
-        if form.chance.max() == 0 {
-            let title = "the condition's `chance` is zero";
-            warnings.push(Problem::at(
-                place,
-                title,
-                "no effect",
-                "write chance = \"20%\"",
-            ));
-        }
+        warnings.extend(never_drawn("condition", place, &form.chance));
     }
+    let layers = file.layer.iter().map(|it| (it.span(), it.get_ref()));
+    for (place, layer) in layers.filter(|(place, _)| !source.is_inherited(place)) {
+        warnings.extend(never_drawn("layer", place, &layer.chance));
+    }
+}
+
+fn never_drawn(section: &str, place: Range<usize>, chance: &Ranged<Rate>) -> Option<Problem> {
+    let title = format!("the {section}'s `chance` is zero");
+    (chance.max() == 0).then(|| Problem::at(place, title, "no effect", "write chance = \"20%\""))
 }
 
 fn too_late(

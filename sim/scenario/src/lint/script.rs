@@ -3,17 +3,18 @@
 use toml::Spanned;
 
 use super::faults::written;
+use crate::fault_template::FaultTemplate;
 use crate::internal::form::FileForm;
 use crate::internal::kinds::Trait;
 use crate::problem::{Problem, Source};
-use crate::step_form::{FaultForm, StepForm};
+use crate::step_form::StepForm;
 use crate::units::{Time, show};
 
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
     times(file, warnings);
-    let faults: Vec<FaultForm> = written(file).into_iter().map(|it| it.fault).collect();
-    let pauses = faults.iter().any(|it| matches!(it, FaultForm::Pause(_)));
-    let stops = faults.iter().any(can_stop_a_process)
+    let faults: Vec<_> = written(file).into_iter().map(|it| it.fault).collect();
+    let pauses = faults.iter().any(|it| it.name() == "pause");
+    let stops = faults.into_iter().any(can_stop_a_process)
         || !file.overrides.is_empty()
         || file.disk.capacity.is_some();
     for step in file.step.iter().map(Spanned::get_ref) {
@@ -72,10 +73,10 @@ fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
 
 fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
     let hold = step.hold.as_ref()?;
-    let (title, help) = match step.clone().take_faults().first() {
-        Some((_, _, fault)) if !fault.is_instant() || step.qualifiers.is_some() => return None,
-        Some((verb, ..)) => (
-            format!("`{verb}` is instantaneous, so `hold` is ignored"),
+    let (title, help) = match step.faults.first().map(Spanned::get_ref) {
+        Some(fault) if !fault.is_instant() => return None,
+        Some(fault) => (
+            format!("`{}` is instantaneous, so `hold` is ignored", fault.name()),
             "remove `hold`",
         ),
         None => (
@@ -88,7 +89,7 @@ fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
 }
 
 /// Returns whether the fault can kill a process or make it halt.
-const fn can_stop_a_process(fault: &FaultForm) -> bool {
-    let kind = fault.definition();
+const fn can_stop_a_process(fault: &FaultTemplate) -> bool {
+    let kind = fault.kind;
     kind.has(Trait::DestroysData) || kind.has(Trait::Restarts) || kind.has(Trait::MayHalt)
 }

@@ -13,7 +13,7 @@ use super::faults::written;
 use crate::internal::form::{FileForm, Maybe};
 use crate::internal::kinds::Trait;
 use crate::internal::lifted_assumptions;
-use crate::internal::model::{FaultForm, Scenario};
+use crate::internal::model::Scenario;
 use crate::internal::plan::draw::engine_settings;
 use crate::internal::plan::rng::PlanRng;
 use crate::problem::{Problem, Source};
@@ -53,11 +53,11 @@ fn setting<U: Unit>(
 /// Returns the demands of a file on clocks with their spans, which a [`Scenario`] does not keep.
 /// Inherited conditions are shared between scenarios, so they are exempt.
 pub(crate) fn clock_demands(file: &FileForm, source: &Source) -> Vec<(Range<usize>, ClockDemand)> {
-    let mut own = file.clone();
-    own.condition.retain(|it| !source.is_inherited(&it.span()));
-    let faults = written(&own).into_iter().filter_map(|written| {
-        let fault = written.fault.template();
-        Some((written.place, (fault.kind.clock_demand)(&fault)?))
+    let mut own = written(file);
+    own.retain(|fault| !(fault.is_optional && source.is_inherited(&fault.place)));
+    let faults = own.into_iter().filter_map(|written| {
+        let demand = (written.fault.kind.clock_demand)(written.fault)?;
+        Some((written.place, demand))
     });
     faults
         .chain(setting(&file.clock.drift, ClockDemand::Drift))
@@ -91,7 +91,7 @@ pub(crate) fn check(
             "a correct engine can fail",
             format!(
                 "to add only `{}`, remove this key, and declare that the engine tolerates it",
-                fault.verb()
+                fault.name()
             ),
         ));
     }
@@ -150,12 +150,10 @@ fn unmet_demand(place: Range<usize>, demand: ClockDemand, bounds: Clocks) -> Opt
 fn missing_features(scenario: &Scenario, subject: &dyn Subject) -> Vec<Problem> {
     let (first, last) = subject.versions().into_inner();
     let initial = scenario.cluster.version.as_ref().map(Spanned::get_ref);
-    let rolls_back = scenario
-        .faults()
-        .any(|it| matches!(it, FaultForm::Rollback(_)));
+    let rolls_back = scenario.faults().any(|it| it.name() == "rollback");
     let upgrades = scenario
         .faults()
-        .any(|it| matches!(it, FaultForm::Upgrade(_)) || it.definition().has(Trait::Membership));
+        .any(|it| it.name() == "upgrade" || it.has(Trait::Membership));
     let oldest = if rolls_back {
         first.into()
     } else {

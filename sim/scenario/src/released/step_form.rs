@@ -1,35 +1,39 @@
-//! The raw `[[step]]` and `[[nemesis.fault]]` tables, and the released view of a written fault.
+//! The released [`FaultForm`], and the raw `[[step]]` and `[[nemesis.fault]]` tables.
 //!
-//! These types cannot grow. A kind that they lack is stored in [`ReconfigureForm::added`].
+//! A fault that no variant shows exactly is in [`ReconfigureForm::added`].
 
 use std::ops::Range;
 
 use serde::Deserialize;
-use serde::de::{Deserializer, Error};
 use synod_adapter::process::Subject;
 use toml::Spanned;
 
-use crate::client_step_form::{ExpectForm, InvokeForm};
-use crate::fault_form::{
-    BitRotForm, BurstForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm,
-    PartitionValue, PauseForm, PowerLossForm, ReconfigureForm, ShortForm, SlowForm, SlowLinkForm,
-    TargetForm, WhenForm,
-};
-use crate::fault_template::{FaultTemplate, Options};
-use crate::kinds::{self, FaultKind, Trait};
-use crate::message_fault_form::{
-    DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm, MessageRateForm,
-};
+use super::fault_form::*;
+use super::form::{ExpectForm, InvokeForm};
+use super::form_keys::{FormKey, FormKeys, complete};
+use super::targets::ReplicaSelection;
+use super::trigger::WhenForm;
+use crate::internal::form::form;
+use crate::internal::kinds::{self, FaultKind, Trait};
+use crate::internal::{View, facade, model as open};
 use crate::message_kinds::MessageKinds;
-use crate::qualifiers::Qualifiers;
-use crate::select::ReplicaSelection;
+use crate::step_form::{self, HealScopeForm};
 use crate::units::{Count, Time};
-use crate::value::{Keyword, Ranged};
+use crate::value::Ranged;
+
+form!(
+    /// The keys that delay or narrow a fault.
+    Qualifiers {
+        /// The trigger that starts the fault.
+        when: Option<WhenForm>,
+        /// Restricts a disk fault to files whose name has this prefix.
+        #[serde(default)]
+        files: String,
+    }
+);
 
 macro_rules! released_forms {
     ($($field:ident $name:literal => $variant:ident($form:ty);)*) => {
-        /// The kinds that have a variant of [`FaultForm`].
-        pub(crate) const RELEASED_KINDS: &[&str] = &[$($name),*];
 
         /// A fault with its raw table.
         #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,30 +95,35 @@ macro_rules! released_forms {
 
         impl FaultForm {
             /// Returns the fault's entry in the registry.
-            #[doc(hidden)]
-            #[must_use]
             pub const fn definition(&self) -> &'static FaultKind {
+                if let Some(open::Verb::Fault(fault)) = self.carried() {
+                    return fault.kind;
+                }
                 match self {
-                    Self::Reconfigure(ReconfigureForm { added: Some(added), .. }) => added.kind,
                     $(Self::$variant(_) => const { kinds::named($name) },)*
                     Self::Qualified(fault, _) => fault.definition(),
                 }
             }
 
-            pub(crate) fn template(&self) -> FaultTemplate {
-                let (keys, when) = match self {
-                    Self::Reconfigure(ReconfigureForm { added: Some(added), .. }) => {
-                        return FaultTemplate::clone(added);
+            fn take_variant(fault: &mut open::FaultTemplate) -> Option<Self> {
+                match fault.name() {
+                    $($name => FormKeys::take(fault).map(Self::$variant),)*
+                    _ => None,
+                }
+            }
+
+            fn put_keys(&self, fault: &mut open::FaultTemplate) {
+                if let Some(open::Verb::Fault(carried)) = self.carried() {
+                    return fault.clone_from(carried);
+                }
+                match self {
+                    $(Self::$variant(form) => FormKeys::put(form, fault),)*
+                    Self::Qualified(form, qualifiers) => {
+                        form.put_keys(fault);
+                        qualifiers.when.put(fault, "when");
+                        Some(qualifiers.files.clone()).filter(|it| !it.is_empty()).put(fault, "files");
                     }
-                    $(Self::$variant(form) => form.keys(),)*
-                    Self::Qualified(fault, qualifiers) => {
-                        let FaultTemplate { mut keys, when, .. } = fault.template();
-                        let files = Some(&qualifiers.files).filter(|it| !it.is_empty());
-                        keys.extend(files.map(|files| ("files", files.into())));
-                        (keys, qualifiers.when.clone().or(when))
-                    }
-                };
-                FaultTemplate { kind: self.definition(), keys, when }
+                }
             }
         }
 
@@ -179,89 +188,19 @@ released_forms! {
     burst "burst" => Burst(BurstForm);
 }
 
-/// The keys of a released form in the order in which they are drawn, and its `when`.
-trait ReleasedForm {
-    fn keys(&self) -> (Vec<(&'static str, Options)>, Option<WhenForm>);
-}
-
-macro_rules! form_keys {
-    ($($type:ty as $form:ident: $($key:literal $value:expr),+ $(=> $when:expr)?;)+) => {$(
-        impl ReleasedForm for $type {
-            fn keys(&self) -> (Vec<(&'static str, Options)>, Option<WhenForm>) {
-                let $form = self;
-                let mut keys = Vec::new();
-                $(keys.extend(Option::into_iter($value).map(|it| ($key, Options::from(it))));)+
-                (keys, None$(.or($when.clone()))?)
-            }
-        }
-    )+};
-}
-
-// Plans depend on this order. `clock-drift` draws its rate before its replicas.
-form_keys! {
-    PartitionValue as it: "partition" Some(Options::Partition(it.0.clone())) => it.0.when;
-    ClogForm as it: "from" Some(&it.from), "to" Some(&it.to) => it.when;
-    SlowLinkForm as it: "from" Some(&it.from), "to" Some(&it.to), "by" Some(&it.by) => it.when;
-    MessageRateForm as it: "from" Some(&it.from), "to" Some(&it.to), "kind" Some(&it.kind),
-        "nth" it.nth.as_ref(), "rate" Some(&it.rate);
-    DuplicateForm as it: "from" Some(&it.from), "to" Some(&it.to), "kind" Some(&it.kind),
-        "nth" it.nth.as_ref(), "rate" Some(&it.rate), "later" Some(&it.later);
-    DelayForm as it: "from" Some(&it.from), "to" Some(&it.to), "kind" Some(&it.kind),
-        "nth" it.nth.as_ref(), "by" Some(&it.by);
-    HoldBackForm as it: "from" Some(&it.from), "to" Some(&it.to), "kind" Some(&it.kind),
-        "nth" it.nth.as_ref(), "until" Some(&it.until);
-    ShortForm<KillForm> as it: "replicas" Some(&it.0.replicas), "boundary"
-        Some(Options::CrashPoint(it.0.boundary.clone(), it.0.deaths.clone(), it.0.when.clone()));
-    ShortForm<PowerLossForm> as it: "replicas" Some(&it.0.replicas), "keep" Some(&it.0.keep),
-        "boundary"
-        Some(Options::CrashPoint(it.0.boundary.clone(), it.0.deaths.clone(), it.0.when.clone()));
-    ShortForm<PauseForm> as it: "replicas" Some(&it.0.replicas), "suspended" Some(&it.0.suspended);
-    ShortForm<TargetForm> as it: "replicas" Some(&it.0.replicas);
-    ShortForm<SlowForm> as it: "replicas" Some(&it.0.replicas), "by" Some(&it.0.by);
-    ShortForm<FailureForm> as it: "replicas" Some(&it.0.replicas), "rate" Some(&it.0.rate);
-    ShortForm<BitRotForm> as it: "replicas" Some(&it.0.replicas), "sectors" Some(&it.0.sectors),
-        "files" Some(&it.0.files), "tail" Some(&it.0.tail);
-    ReconfigureForm as it: "voters" it.voters.as_ref(), "learners" it.learners.as_ref(),
-        "add" it.add.as_ref(), "remove" it.remove.as_ref(), "force" Some(&it.force),
-        "shut-down" Some(&it.shut_down);
-    Ranged<Count> as it: "version" Some(it);
-    ClockJumpForm as it: "replicas" Some(&it.replicas), "by" Some(&it.by);
-    ClockDriftForm as it: "rate" Some(&it.rate), "replicas" Some(&it.replicas);
-    BurstForm as it: "operations" Some(&it.operations), "concurrency" Some(&it.concurrency),
-        "hot" Some(&it.hot);
-}
-
 impl FaultForm {
     /// Returns the key that selects this fault in a file, such as `power-loss`.
-    #[must_use]
     pub const fn verb(&self) -> &'static str {
         self.definition().key.name
     }
 
-    /// Names a capability that the fault needs and `subject` lacks.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn missing_capability(&self, subject: &dyn Subject) -> Option<&'static str> {
-        (self.definition().lacks)(&self.template(), subject)
-    }
-
-    /// Returns whether some draw of the fault is outside the fault model of `subject`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn exceeds_model_of(&self, subject: &dyn Subject) -> bool {
-        let may_be = |flag: bool| self.template().may_be("detectable", &flag);
-        self.definition().exceeds_model_of(subject) && (may_be(false) || !may_be(true))
-    }
-
     /// Returns whether the fault comes from a key of `[cluster]` that `subject` ignores.
-    #[doc(hidden)]
-    #[must_use]
     pub fn is_needless_for(&self, subject: &dyn Subject) -> bool {
         self.definition().prepares_run() && !(self.definition().is_supported)(subject)
     }
 
     /// Attaches `qualifiers` to the fault, if there are any.
-    pub(crate) fn qualified(self, qualifiers: Option<Qualifiers>) -> Self {
+    fn qualified(self, qualifiers: Option<Qualifiers>) -> Self {
         match qualifiers {
             Some(qualifiers) => Self::Qualified(Box::new(self), Box::new(qualifiers)),
             None => self,
@@ -269,7 +208,6 @@ impl FaultForm {
     }
 
     /// Returns the fault inside [`FaultForm::Qualified`], or else `self`.
-    #[must_use]
     pub const fn unqualified(&self) -> &Self {
         match self {
             Self::Qualified(fault, _) => fault,
@@ -278,26 +216,34 @@ impl FaultForm {
     }
 
     /// Returns whether the fault is instantaneous and has no trigger, so that `hold` has no effect.
-    #[must_use]
     pub const fn is_instant(&self) -> bool {
+        match (self, self.carried()) {
+            (Self::Qualified(..), _) => false,
+            (_, Some(open::Verb::Fault(fault))) => fault.is_instant(),
+            _ => self.definition().has(Trait::Instantaneous),
+        }
+    }
+
+    pub(super) fn carrying(verb: open::Verb) -> Self {
+        Self::Reconfigure(FaultTemplate(verb).into())
+    }
+
+    pub(super) const fn carried(&self) -> Option<&open::Verb> {
         match self {
-            Self::Qualified(..) => false,
             Self::Reconfigure(ReconfigureForm {
                 added: Some(it), ..
-            }) if it.when.is_some() => false,
-            _ => self.definition().has(Trait::Instantaneous),
+            }) => Some(&it.0),
+            _ => None,
         }
     }
 
     /// Returns whether the fault can destroy durable data, so that the fault budget limits its
     /// targets.
-    #[must_use]
     pub const fn destroys_data(&self) -> bool {
         self.definition().has(Trait::DestroysData)
     }
 
     /// Returns the message selection of a message fault.
-    #[must_use]
     pub const fn message_filter(&self) -> Option<MessageFilterForm<'_>> {
         match self.unqualified() {
             Self::Lose(form) | Self::Corrupt(form) => Some(form.aim()),
@@ -309,7 +255,6 @@ impl FaultForm {
     }
 
     /// Returns the message kinds of a message fault, mutably.
-    #[must_use]
     pub const fn kinds_mut(&mut self) -> Option<&mut MessageKinds> {
         match self {
             Self::Lose(MessageRateForm { kind, .. })
@@ -325,32 +270,86 @@ impl FaultForm {
     /// Calls `visit` for every selection of replicas in the fault, including each option of a pick
     /// and the senders and receivers of a network fault.
     pub fn for_each_selection(&self, visit: &mut dyn FnMut(&ReplicaSelection)) {
-        self.template().selections().iter().for_each(visit);
+        let selections = Vec::from_open(&self.to_open().selections());
+        selections.iter().for_each(visit);
     }
 }
 
-/// The faults that a `heal` step ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HealScopeForm {
-    /// Every fault. Crashed replicas restart and paused replicas resume.
-    All,
-    /// Partitions, link faults and message faults.
-    Network,
-    /// Disk faults. Corruption that has already happened remains.
-    Disk,
+facade! {
+    impl FaultForm {
+        fn missing_capability(&self, subject: &dyn Subject) -> Option<&'static str>;
+        fn exceeds_model_of(&self, subject: &dyn Subject) -> bool;
+    }
 }
 
-impl Keyword for HealScopeForm {
-    const WHAT: &'static str = "a category of faults";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        ("all", Self::All),
-        ("network", Self::Network),
-        ("disk", Self::Disk),
-    ];
+impl View for FaultForm {
+    type Open = open::FaultTemplate;
+
+    fn from_open(open: &Self::Open) -> Self {
+        let rest = &mut open.clone();
+        let variant = Self::take_variant(rest);
+        let (when, files) = (WhenForm::take(rest, "when"), String::take(rest, "files"));
+        let qualifiers = (when.is_some() || files.is_some()).then(|| Qualifiers {
+            when,
+            files: files.unwrap_or_default(),
+        });
+        let view = variant.map(|variant| variant.qualified(qualifiers));
+        view.filter(|view| view.to_open() == *open)
+            .unwrap_or_else(|| Self::carrying(open::Verb::Fault(open.clone())))
+    }
+
+    fn to_open(&self) -> Self::Open {
+        let mut fault = open::FaultTemplate::new(self.definition(), Vec::new(), None);
+        self.put_keys(&mut fault);
+        complete(fault)
+    }
 }
 
-impl<'de> Deserialize<'de> for HealScopeForm {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Self::named(&String::deserialize(deserializer)?).map_err(D::Error::custom)
+fn open_faults(
+    faults: Vec<(&str, Range<usize>, FaultForm)>,
+    qualifiers: Option<Qualifiers>,
+) -> Vec<Spanned<open::FaultTemplate>> {
+    let open = |(_, span, fault): (_, _, FaultForm)| {
+        Spanned::new(span, fault.qualified(qualifiers.clone()).to_open())
+    };
+    faults.into_iter().map(open).collect()
+}
+
+/// Converts a raw table. No function returns one, so these tables need no way back.
+pub(super) fn open_each<T, U>(
+    tables: impl IntoIterator<Item = Spanned<T>>,
+    open: fn(T) -> U,
+) -> Vec<Spanned<U>> {
+    let open = |table: Spanned<T>| Spanned::new(table.span(), open(table.into_inner()));
+    tables.into_iter().map(open).collect()
+}
+
+impl StepForm {
+    pub(super) fn into_open(mut self) -> step_form::StepForm {
+        step_form::StepForm {
+            faults: open_faults(self.take_faults(), self.qualifiers),
+            at: self.at,
+            after: self.after,
+            hold: self.hold,
+            number: self.number,
+            line: self.line,
+            expect: self.expect.to_open(),
+            invoke: open_each(self.invoke, InvokeForm::into_open).pop(),
+            heal: self.heal,
+            restart: open_each(self.restart, |table| table.0.replicas.to_open()).pop(),
+            resume: open_each(self.resume, |table| table.0.replicas.to_open()).pop(),
+            sleep: self.sleep,
+            ..Default::default()
+        }
+    }
+}
+
+impl NemesisFaultForm {
+    pub(super) fn into_open(mut self) -> step_form::NemesisFaultForm {
+        step_form::NemesisFaultForm {
+            faults: open_faults(self.take_faults(), self.qualifiers),
+            weight: self.weight,
+            hold: self.hold,
+        }
     }
 }

@@ -10,18 +10,18 @@ use std::collections::BTreeSet;
 
 use synod_adapter::assumptions::{majorities, missing_for_quorum};
 use synod_adapter::process::Subject;
-use synod_core::run::RunSpec;
+use synod_core::internal::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::internal::{class_of, foreign_knob, is_knob_option, lifted_assumptions};
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw_without_random_faults;
-use synod_scenario::plan::{self, Plan};
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::draw_without_random_faults;
+use synod_scenario::internal::plan::{self, Plan};
+use synod_scenario::internal::{class_of, foreign_knob, lifted_assumptions};
 
 pub use self::fit::fit;
 pub(crate) use self::operations::first_parse_error;
 use crate::injectable_bugs::{bugs, unknown_bug_message};
-use crate::source::fault_has_target;
+use crate::internal::source::fault_has_target;
 
 /// Returns the names of the scenarios to skip because they were written for another engine than
 /// `asked`, or than `default` if none was requested. Skips nothing if no scenario would remain.
@@ -68,7 +68,7 @@ pub fn why_inapplicable(
     bug: Option<&String>,
     scenario: &Scenario,
 ) -> Option<String> {
-    let mut fitted = scenario.is_adaptive().then(|| scenario.clone());
+    let mut fitted = scenario.adaptive.then(|| scenario.clone());
     fitted.iter_mut().for_each(|it| fit(it, subject));
     let scenario = fitted.as_ref().unwrap_or(scenario);
     let scenario_name = SCENARIOS.shown(&scenario.name);
@@ -96,7 +96,7 @@ pub fn why_inapplicable(
     let is_beyond = beyond.is_some_and(|beyond| *beyond.get_ref());
     let undeclared = scenario.faults().find(|it| it.exceeds_model_of(subject));
     if let Some(fault) = undeclared.filter(|_| !is_beyond) {
-        let remedy = match class_of(fault.verb())
+        let remedy = match class_of(fault.name())
             .filter(|_| subject.declared_platform().lists_tolerated_faults)
         {
             Some(class) => format!(
@@ -114,7 +114,7 @@ pub fn why_inapplicable(
             "{} injects `{}`, which `{}` does not declare that it tolerates; {remedy}. \
              `network.beyond-fault-model = true` injects it anyway{side_effect}",
             scenario.name,
-            fault.verb(),
+            fault.name(),
             subject.name()
         ));
     }
@@ -143,7 +143,7 @@ pub fn why_inapplicable(
     };
     let unsupported = scenario.own.iter().find(|(name, choice)| {
         let mut values = choice.0.iter();
-        !is_knob_option(name) && !values.all(|value| is_known(name, value))
+        !values.all(|value| is_known(name, value))
     });
     if let Some((name, _)) = unsupported {
         return Some(format!(
@@ -191,7 +191,7 @@ pub fn why_inapplicable(
 
 /// Whether `scenario` has the name of a scenario in the built-in library.
 pub(crate) fn is_built_in(scenario: &Scenario) -> bool {
-    let file = synod_scenario::library::split_cell(&scenario.name).0;
+    let file = synod_scenario::internal::library::split_cell(&scenario.name).0;
     let mut files = synod_scenario::embedded::files().iter();
     files.any(|(name, _)| *name == file)
 }
@@ -199,7 +199,7 @@ pub(crate) fn is_built_in(scenario: &Scenario) -> bool {
 /// Whether the script has an expectation after a fault, and some majority is not a quorum.
 fn assumes_majority_quorums(plan: &Plan, subject: &dyn Subject) -> bool {
     let verbs = plan.script.iter().map(|step| &step.verb);
-    let mut after = verbs.skip_while(|verb| !matches!(verb, plan::Verb::Inject { .. }));
+    let mut after = verbs.skip_while(|verb| plan.setup.is_empty() && verb.fault().is_none());
     let expects = after.any(|verb| match verb {
         plan::Verb::Expect { .. } => true,
         plan::Verb::Invoke { expect, .. } => !expect.is_empty(),
@@ -225,17 +225,17 @@ fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, 
     };
     let (mut missed, mut role, mut guessed) = (None, false, None);
     for step in &plan.script {
-        match &step.verb {
-            plan::Verb::Inject { fault, .. } => {
-                let this = Some((step.line, fault.kind()));
-                if !finds(fault) {
-                    missed = missed.or(this);
-                }
-                if !subject.has_leader() && fault.any_target(by_role) {
-                    guessed = guessed.or(this.filter(|_| role));
-                    role = true;
-                }
+        if let Some((_, fault)) = step.verb.fault() {
+            let this = Some((step.line, fault.kind()));
+            if !finds(fault) {
+                missed = missed.or(this);
             }
+            if !subject.has_leader() && fault.any_target(by_role) {
+                guessed = guessed.or(this.filter(|_| role));
+                role = true;
+            }
+        }
+        match &step.verb {
             plan::Verb::Expect { .. } if missed.is_some() => return missed,
             plan::Verb::Invoke { expect, .. } if !expect.is_empty() => {
                 if let Some(missed) = missed.or(guessed) {
@@ -258,7 +258,7 @@ mod tests {
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
-    use synod_scenario::library::Library;
+    use synod_scenario::internal::library::Library;
     use synod_scenario::value::Choice;
 
     fn why_not(name: &str, subject: &dyn Subject) -> Option<String> {
@@ -303,7 +303,8 @@ mod tests {
             ("version = 9", "uses version 9"),
         ] {
             let text = format!("format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n[cluster]\n{line}");
-            let scenario = synod_scenario::load::parse("x", &text, &[], &names()).expect("valid");
+            let scenario =
+                synod_scenario::internal::load::parse("x", &text, &[], &names()).expect("valid");
             let why = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
             assert!(why.contains(reason), "{line}: {why}");
         }

@@ -6,9 +6,9 @@ use synod_adapter::internal::Runner;
 use synod_check::internal::details_of;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
-use synod_core::internal::decide_in_detail;
-use synod_core::run::final_verdict::Rerun;
-use synod_core::run::{Recording, RunDetails, RunSpec};
+use synod_core::internal::run::final_verdict::Rerun;
+use synod_core::internal::run::final_verdict::decide_in_detail;
+use synod_core::internal::run::{Recording, RunDetails, RunSpec};
 use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::line::ResultLine;
 use synod_reports::page::model::Page;
@@ -19,17 +19,17 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::build;
 use crate::entry_counts;
 use crate::internal::PARTLY_SHRUNK_FILE;
+use crate::internal::shrink::trial::target_failure;
+use crate::internal::shrink_job::{ShrinkResult, shrink_and_save};
+use crate::internal::source::{
+    LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
+};
 use crate::invocation::Invocation;
 use crate::known_logs;
 use crate::lost_run;
 use crate::page::run as page;
 use crate::result_folder::failure_folder;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
-use crate::shrink::trial::target_failure;
-use crate::shrink_job::{ShrinkResult, shrink_and_save};
-use crate::source::{
-    LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
-};
 
 /// The result of a job. [`Job::keep`] selects which artifacts are present.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -134,7 +134,7 @@ pub(crate) fn execute_for(
     let started = invocation.cpu_time_of_runs();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
-    let drawn = source.plan(&item.target)?;
+    let drawn = source.load_plan(&item.target)?;
     let origin = drawn.origin.clone();
     let record = match item.keep {
         Artifacts::Line | Artifacts::Plan(_) | Artifacts::Shrunk(_) => Recording::Nothing,
@@ -166,11 +166,13 @@ pub(crate) fn execute_for(
         };
         let decided;
         (decided, details) = decide_in_detail(&spec, rerun, &mut |spec, details| {
-            source.run_in_detail(spec, details)
+            source.run_plan(spec, details)
         });
         let mut outcome = decided.outcome;
         if let Some(runner) = runner.as_deref() {
-            review_run(runner, &mut outcome.record, &mut || drop(source.run(&spec)))?;
+            review_run(runner, &mut outcome.record, &mut || {
+                drop(source.run_plan(&spec, &mut Default::default()))
+            })?;
         }
         spec.plan.branches.extend_from_slice(&outcome.branches);
         if outcome.record.verdict.is_failure() {
@@ -182,7 +184,7 @@ pub(crate) fn execute_for(
                 &mut outcome.record,
                 &invocation.log_rules,
                 || match outcome.tale[..] {
-                    [] => source.run(&logged).tale,
+                    [] => source.run_plan(&logged, &mut Default::default()).tale,
                     _ => outcome.tale.clone(),
                 },
             );
@@ -230,7 +232,7 @@ pub(crate) fn execute_for(
     match item.keep {
         Artifacts::Line => {}
         Artifacts::Story | Artifacts::Page(_) | Artifacts::Everything | Artifacts::Plan(_) => {
-            report.repro = Some(source.pin(&spec.plan, &metadata()));
+            report.repro = Some(source.write_reproducer(&spec.plan, &metadata()));
         }
         Artifacts::Shrunk(budget) => {
             let fingerprint = fingerprint_of_run(&report.line.record);
@@ -294,7 +296,7 @@ fn page_of_reproducer(
     let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
     spec.record = Recording::Everything;
     let mut details = RunDetails::default();
-    let outcome = source.run_in_detail(&spec, &mut details);
+    let outcome = source.run_plan(&spec, &mut details);
     let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
     let (involved, history) = (details.trace.involved(record), outcome.history.as_deref());
     trace.failure = details.trace.failure;

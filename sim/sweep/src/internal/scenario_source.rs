@@ -1,34 +1,31 @@
 //! Resolves a sweep's scenario arguments, and implements [`PlanSource`] for the loaded scenarios.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::Subject;
 use synod_check::checkers::filter::CheckFilter;
+use synod_core::internal::run::{RunDetails, RunOutcome, RunSpec, checks, run_in_detail};
 use synod_core::known_names::names;
-use synod_core::run::{
-    RunDetails, RunOutcome, RunSpec, checks, run_in_detail, run_with_effect_counts,
-};
 use synod_reports::aliases::SCENARIOS;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::embedded;
-use synod_scenario::form::Repro;
-use synod_scenario::library::Library;
-use synod_scenario::load::{Loaded, load_all};
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::{draw, entry_draws};
-use synod_scenario::plan::reproducer;
-use synod_scenario::plan::{EntryDraw, Plan};
+use synod_scenario::internal::form::Repro;
+use synod_scenario::internal::library::Library;
+use synod_scenario::internal::load::{Loaded, load_all};
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::{draw, entry_draws};
+use synod_scenario::internal::plan::reproducer;
+use synod_scenario::internal::plan::{EntryDraw, Plan};
 use synod_scenario::problem::{Problem, Warning};
 use synod_scenario::units::Diagnostic;
 
-use crate::applicability::{is_built_in, why_inapplicable};
 use crate::injectable_bugs::bugs;
+use crate::internal::applicability::{is_built_in, why_inapplicable};
+use crate::internal::released_methods;
+use crate::internal::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 use crate::invocation::Invocation;
 use crate::settings::{CheckScope, Settings, Target};
-use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
 mod error;
 mod on_demand;
@@ -102,7 +99,7 @@ fn warnings_with(
 ) -> Vec<Warning> {
     let (scenario, mut warnings) = (&loaded.scenario, loaded.warnings.clone());
     // Such a scenario has faults for every size of cluster, and the user cannot edit it.
-    if scenario.is_adaptive()
+    if scenario.adaptive
         && is_built_in(scenario)
         && settings
             .set
@@ -229,6 +226,8 @@ impl ScenarioSource {
 }
 
 impl PlanSource for ScenarioSource {
+    released_methods!();
+
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         let scenario = self.scenario_of(target)?;
         match (&scenario.repro, target) {
@@ -239,7 +238,7 @@ impl PlanSource for ScenarioSource {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+    fn load_plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
         let name = self.scenario(target)?;
         let scenario = self.scenario_of(target)?;
         let seed = match (target, &scenario.repro) {
@@ -250,19 +249,11 @@ impl PlanSource for ScenarioSource {
         loaded_plan(scenario, name, seed)
     }
 
-    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
+    fn write_reproducer(&self, plan: &Plan, origin: &ReproMetadata) -> String {
         reproducer::to_toml(plan, &repro_section(plan, origin))
     }
 
-    fn run_counting(
-        &mut self,
-        spec: &RunSpec,
-        effects: &mut BTreeMap<FaultNumber, u64>,
-    ) -> RunOutcome {
-        run_with_effect_counts(spec, effects)
-    }
-
-    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
+    fn run_plan(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
         run_in_detail(spec, details)
     }
 
@@ -271,7 +262,8 @@ impl PlanSource for ScenarioSource {
     }
 
     fn is_adaptive(&mut self, target: &Target) -> bool {
-        self.scenario_of(target).is_ok_and(Scenario::is_adaptive)
+        self.scenario_of(target)
+            .is_ok_and(|scenario| scenario.adaptive)
     }
 
     fn entry_draws(&mut self, target: &Target, subject: &str) -> Vec<EntryDraw> {
@@ -409,7 +401,9 @@ fn check_names(settings: &Settings) -> Result<(), SourceError> {
 fn validate_check_filter(settings: &Settings) -> Result<(), SourceError> {
     let scope = settings.judges.unwrap_or_default().checks();
     let available: Vec<&str> = checks()
-        .filter(|name| synod_core::run::is_check_enabled(name, scope, &CheckFilter::default()))
+        .filter(|name| {
+            synod_core::internal::run::is_check_enabled(name, scope, &CheckFilter::default())
+        })
         .collect();
     for name in settings.only.selected() {
         if !checks().any(|check| check == name) {

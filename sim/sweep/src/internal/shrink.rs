@@ -4,7 +4,7 @@
 //! - [`trial_runner`] defines the failure to preserve, and runs candidate plans.
 //! - `repro_file` writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
-//! - [`edits`] and `faults` derive smaller plans, and `amounts` derives rounder numbers.
+//! - [`edits`] derives smaller plans, and `amounts` derives rounder numbers.
 //! - `large_cuts` comes first, and removes whole kinds of fault and whole periods.
 //! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
 //! - `decisions` replaces background faults by the few random decisions that matter.
@@ -16,7 +16,7 @@
 pub(crate) mod amounts;
 pub(crate) mod decisions;
 pub mod edits;
-pub(crate) mod faults;
+
 pub(crate) mod labels;
 mod large_cuts;
 mod merge_faults;

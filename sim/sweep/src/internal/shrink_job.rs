@@ -4,16 +4,16 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog;
-use synod_core::run::RunSpec;
-use synod_scenario::form::Repro;
-use synod_scenario::plan::Plan;
+use synod_core::internal::run::RunSpec;
+use synod_scenario::internal::form::Repro;
+use synod_scenario::internal::plan::Plan;
 
 use crate::atomic_file::write_atomically;
-use crate::scenario_source::repro_section;
-use crate::shrink::repro_file::ReproWriter;
-use crate::shrink::search::{Shrunk, shrink};
-use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
-use crate::source::ReproMetadata;
+use crate::internal::scenario_source::repro_section;
+use crate::internal::shrink::repro_file::ReproWriter;
+use crate::internal::shrink::search::{Shrunk, shrink};
+use crate::internal::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+use crate::internal::source::ReproMetadata;
 
 /// The result of a shrink job.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -112,7 +112,7 @@ mod tests {
 
     use super::*;
     use synod_adapter::catalog::default_subject;
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::plan::samples;
 
     #[test]
     fn intermediate_files_have_no_digest() {

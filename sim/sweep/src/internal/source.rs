@@ -6,27 +6,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use synod_adapter::assumptions::Links;
 use synod_adapter::fault_model::FaultModel;
-use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
 use synod_check::checkers::filter::CheckFilter;
+use synod_core::internal::is_observable;
+use synod_core::internal::run::Checks;
+use synod_core::internal::run::final_verdict::required_failure;
 use synod_core::known_names::library_subject;
-use synod_core::run::final_verdict::required_failure;
-use synod_core::run::{Checks, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::{Effect, Milestone};
-use synod_core::world::script_cursor::is_client_visible;
-use synod_reports::internal::command;
+use synod_reports::internal::{Family, command};
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
-use synod_scenario::conditions;
-use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
-use synod_scenario::internal::ObservedTrigger;
-use synod_scenario::kinds;
+use synod_scenario::internal::conditions;
+use synod_scenario::internal::fault::{Fault, ProtocolStep, ReplicaTarget, TriggerEvent};
+use synod_scenario::internal::kinds;
+use synod_scenario::internal::plan::{Distribution, Network, Plan, Verb};
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
-use synod_scenario::plan::script::Script;
-use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
-use crate::settings::{CheckScope, Target};
+pub use crate::released::plan_source::PlanSource;
+use crate::settings::CheckScope;
 
 /// A reproducer's metadata: how the original run was configured, and how it ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -67,61 +65,6 @@ pub struct LoadedPlan {
     pub judges: Option<CheckScope>,
     /// The reproducer's metadata, or `None` if the file is an ordinary scenario.
     pub origin: Option<ReproMetadata>,
-}
-
-/// Builds and runs the plans of a sweep. Errors are messages for the user.
-pub trait PlanSource {
-    /// Returns the scenario name under which results list `target`.
-    ///
-    /// # Errors
-    /// Fails if the scenario does not exist or cannot be loaded.
-    fn scenario(&mut self, target: &Target) -> Result<String, String>;
-
-    /// Returns the plan of `target`.
-    ///
-    /// # Errors
-    /// Fails as [`Self::scenario`] does, or if no plan can be generated.
-    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String>;
-
-    /// Serializes a plan as a reproducer file.
-    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String;
-
-    /// Runs a plan and returns its raw verdict.
-    fn run(&mut self, spec: &RunSpec) -> RunOutcome {
-        synod_core::run::run(spec)
-    }
-
-    /// As [`run`](Self::run), and stores in `effects` how often each fault of the plan took effect.
-    /// A source that has [`entry_draws`](Self::entry_draws) must override this.
-    fn run_counting(
-        &mut self,
-        spec: &RunSpec,
-        _effects: &mut BTreeMap<FaultNumber, u64>,
-    ) -> RunOutcome {
-        self.run(spec)
-    }
-
-    /// As [`run_counting`](Self::run_counting), with all [`RunDetails`] that the source can supply.
-    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
-        self.run_counting(spec, &mut details.effects)
-    }
-
-    /// The steps and nemesis faults whose effects are counted separately when `subject` runs
-    /// `target`. By default effects are counted per kind of fault only.
-    fn entry_draws(&mut self, _target: &Target, _subject: &str) -> Vec<EntryDraw> {
-        Vec::new()
-    }
-
-    /// Returns the weights of the default suite by scenario name, if the source has loaded it.
-    #[doc(hidden)]
-    fn suite_weights(&self) -> Vec<u32> {
-        Vec::new()
-    }
-
-    /// Returns whether `target` draws its settings, which then count towards the sweep's coverage.
-    fn is_adaptive(&mut self, _target: &Target) -> bool {
-        false
-    }
 }
 
 /// The scenarios that a sweep runs.
@@ -173,7 +116,7 @@ pub fn sweep_requirements(
     judging: Checks,
 ) -> ScenarioRequirements {
     let checks = &plan.checks;
-    let is_observable = |name: &String| {
+    let can_show = |name: &String| {
         Milestone::named(name).is_none_or(|milestone| {
             // Black-box checking turns instrumentation events off.
             let is_reported = judging == Checks::All || !milestone.is_seen_in_facts();
@@ -183,11 +126,12 @@ pub fn sweep_requirements(
     let milestones = checks
         .milestones
         .iter()
-        .filter(|name| is_observable(name))
-        .cloned()
-        .collect();
+        .filter(|name| can_show(name))
+        .cloned();
+    let assertions = checks.sometimes.iter();
+    let assertions = assertions.map(|name| Family::Sometimes.key(name));
     ScenarioRequirements {
-        milestones,
+        milestones: assertions.chain(milestones).collect(),
         expect_failure: required_failure(plan, jury, judging).map(str::to_owned),
         at_least_ppm: checks.at_least_ppm,
     }
@@ -212,8 +156,7 @@ fn nemesis_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 }
 
 fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
-    let steps = Script::of(&plan.script).steps;
-    steps.into_iter().filter_map(|step| match step.verb {
+    plan.script.iter().filter_map(|step| match &step.verb {
         Verb::Inject { fault, .. } => Some(fault),
         _ => None,
     })
@@ -273,7 +216,7 @@ pub(crate) fn fault_kinds_of_conditions(plan: &Plan) -> BTreeSet<&'static str> {
 pub(crate) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> bool {
     plan.script
         .iter()
-        .all(|step| is_client_visible(&step.verb, subject))
+        .all(|step| is_observable(&step.verb, subject))
 }
 
 /// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
@@ -316,7 +259,6 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
             kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()))
                 || has_leader && ROLES.contains(&kind.as_str())
                 || kind == WRITE_ACK
-                || ObservedTrigger::parse(kind).is_some()
         };
         !named.is_empty() && !named.iter().any(known)
     };
@@ -327,10 +269,12 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
         let needs_reader =
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
         let is_unsupported = left_out.contains(&fault.kind());
-        let never_triggers = match fault.trigger().map(|it| it.split_nth().0) {
-            Some(Trigger::CompletesQuorum) => hides_storage,
-            Some(Trigger::FirstAck) => !has_leader,
-            Some(Trigger::ChangeProposed | Trigger::ChangeApplied) => !reconfigures,
+        let never_triggers = match fault.awaited_event() {
+            Some(TriggerEvent::Protocol(step)) => match step {
+                ProtocolStep::CompletesQuorum => hides_storage,
+                ProtocolStep::FirstAck => !has_leader,
+                ProtocolStep::ChangeProposed | ProtocolStep::ChangeApplied => !reconfigures,
+            },
             _ => false,
         };
         !(has_none_of(fault.message_kinds())
@@ -352,6 +296,7 @@ pub fn remove_fault_kind(plan: &mut Plan, kind: &str) {
         return;
     }
     plan.nemesis.retain(|timed| timed.fault.kind() != kind);
+    plan.setup.retain(|fault| fault.kind() != kind);
     for step in &mut plan.script {
         if matches!(&step.verb, Verb::Inject { fault, .. } if fault.kind() == kind) {
             step.verb = Verb::Sleep(Span(0));
@@ -403,16 +348,14 @@ fn likely_background_faults(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_adapter::ids::Node;
+    use synod_adapter::ids::{FaultNumber, Node};
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::ping::Ping;
-    use synod_scenario::fault::{
-        CrashTiming, MessageFault, MessageFilter, ReplicaTarget, SectorSelection,
-    };
-    use synod_scenario::plan::Expectation;
-    use synod_scenario::plan::samples;
-    use synod_scenario::plan::{Step, When};
+    use synod_scenario::internal::fault::{CrashTiming, ReplicaTarget};
+    use synod_scenario::internal::plan::Expectation;
+    use synod_scenario::internal::plan::samples;
+    use synod_scenario::internal::plan::{Step, When};
 
     #[test]
     fn black_box_checking_requires_no_instrumented_milestone() {
@@ -428,8 +371,8 @@ mod tests {
     #[test]
     fn background_fault_is_planned_once_a_hit_is_likely() {
         let mut plan = samples::with(&[
-            (100, 100, Fault::Pause(ReplicaTarget::All)),
-            (300, 100, Fault::Pause(ReplicaTarget::All)),
+            (100, 100, Fault::on("pause", ReplicaTarget::All)),
+            (300, 100, Fault::on("pause", ReplicaTarget::All)),
         ]);
         assert_eq!(planned_fault_kinds(&plan, None, 1_000_000), ["pause"]);
         let mut of_a_condition = plan.clone();
@@ -451,12 +394,9 @@ mod tests {
 
     #[test]
     fn removed_fault_kind_is_not_planned() {
-        let kill = Fault::Kill {
-            who: ReplicaTarget::All,
-            boundary: CrashTiming::Now,
-        };
+        let kill = Fault::on("kill", ReplicaTarget::All);
         let mut plan = samples::with(&[
-            (100, 100, Fault::Pause(ReplicaTarget::All)),
+            (100, 100, Fault::on("pause", ReplicaTarget::All)),
             (300, 100, kill.clone()),
         ]);
         plan.script.push(Step {
@@ -485,24 +425,15 @@ mod tests {
     #[test]
     fn fault_that_cannot_affect_the_subject_is_not_planned() {
         let voters = ReplicaTarget::Acknowledgers((0..3).map(Node).collect());
-        let jump = Fault::ClockJump {
-            who: ReplicaTarget::All,
-            by: 1,
-        };
-        let plan = samples::with(&[(100, 100, Fault::Pause(voters)), (300, 0, jump)]);
+        let jump = Fault::on("clock-jump", ReplicaTarget::All).with("by", 1);
+        let plan = samples::with(&[(100, 100, Fault::on("pause", voters)), (300, 0, jump)]);
         let of = |subject| planned_fault_kinds(&plan, subject, 0);
         assert_eq!(of(None), ["clock-jump", "pause"]);
         assert_eq!(of(Some(&Synod)), ["pause"]);
         assert!(of(Some(&Abd)).is_empty(), "ABD has no message reader");
         let lost = |kind: &str| {
-            let aim = MessageFilter {
-                from: ReplicaTarget::All,
-                to: ReplicaTarget::All,
-                kinds: vec![kind.to_owned()],
-                nth: None,
-            };
-            let fault = MessageFault::Lose(1_000_000);
-            let plan = samples::with(&[(100, 100, Fault::Messages { aim, fault })]);
+            let fault = Fault::new("lose").with("kind", vec![kind.to_owned()]);
+            let plan = samples::with(&[(100, 100, fault)]);
             planned_fault_kinds(&plan, Some(&Synod), 0)
         };
         assert_eq!(lost("accept"), ["lose"]);
@@ -511,20 +442,23 @@ mod tests {
 
     #[test]
     fn faults_on_files_and_milestones_that_the_subject_lacks_are_not_required() {
-        let rot = |files: &str| Fault::BitRot {
-            who: ReplicaTarget::All,
-            spots: SectorSelection::anywhere(1).in_files(files),
-        };
-        let kill = |files: &str| Fault::Kill {
-            who: ReplicaTarget::All,
-            boundary: CrashTiming::Before(Trigger::Sync(files.to_owned())),
+        let rot =
+            |files: &str| Fault::on("bit-rot", ReplicaTarget::All).with("files", files.to_owned());
+        let kill = |files: &str| {
+            Fault::on("kill", ReplicaTarget::All).with(
+                "boundary",
+                CrashTiming::Before(TriggerEvent::Sync(files.to_owned()).into()),
+            )
         };
         for (fault, asked) in [
             (rot(""), [true, true]),
             (rot("log-"), [true, false]),
             (rot("cell"), [true, true]),
             (kill("promise"), [true, false]),
-            (Fault::MisdirectedWrite(ReplicaTarget::All), [true, false]),
+            (
+                Fault::on("misdirected-write", ReplicaTarget::All),
+                [true, false],
+            ),
         ] {
             let plan = samples::with(&[(100, 100, fault)]);
             let is_asked = |subject| !planned_fault_kinds(&plan, Some(subject), 0).is_empty();
@@ -541,7 +475,7 @@ mod tests {
             verb,
             line: 0,
         };
-        let mut plan = samples::with(&[(100, 100, Fault::DiskStall(ReplicaTarget::All))]);
+        let mut plan = samples::with(&[(100, 100, Fault::on("disk-stall", ReplicaTarget::All))]);
         let waits = |what| Verb::Expect {
             what,
             within: Some(Span::from_secs(1)),
@@ -549,7 +483,7 @@ mod tests {
         };
         let pause = Verb::Inject {
             number: FaultNumber(9),
-            fault: Fault::Pause(ReplicaTarget::All),
+            fault: Fault::on("pause", ReplicaTarget::All),
             hold: Some(Span::from_millis(50)),
         };
         for (what, shown) in [

@@ -9,31 +9,28 @@ use std::time::Duration;
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::ProbeLevel;
-use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth};
 use synod_check::trace::tags::LineTags;
-use synod_core::run::{Recording, RunOutcome, RunSpec};
+use synod_core::internal::run::{Recording, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::Milestone;
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::ResourceUsage;
-use synod_scenario::choices::Strategy;
-use synod_scenario::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget};
-use synod_scenario::plan::{
-    Cluster, Disk, Distribution, Heal, Network, OperationMix, Plan, RunLimits, TimedFault, Workload,
-};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::plan::{Plan, TimedFault, samples};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::coordinator::{ExecutionOptions, ProgressListener, SweepResult, sweep};
+use crate::internal::released_methods;
+use crate::internal::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 use crate::pool::Executor;
 use crate::result_folder::{ResultFolder, RunInfo, read_info};
 use crate::results::results;
 use crate::run_index::RunIndex;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{Settings, Target};
-use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
 /// The scripted behaviour of every run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -164,75 +161,17 @@ pub fn read_results(path: &Path) -> Result<Vec<ResultLine>, String> {
 
 /// Returns a plan without clients or faults.
 pub fn plan(scenario: &str, seed: u64) -> Plan {
-    let still = Distribution::Constant(Span(0));
-    Plan {
-        scenario: scenario.to_owned(),
-        seed,
-        cluster: Cluster {
-            voters: None,
-            version: None,
-            replicas: 3,
-            knobs: EngineSettings::default(),
-        },
-        network: Network {
-            latency: still,
-            bandwidth: 0,
-            loss: 0,
-            duplicate: 0,
-            duplicate_later: Span(0),
-            corrupt: 0,
-            beyond_contract: false,
-        },
-        disk: Disk {
-            access: still,
-            sync: still,
-            capacity: 1 << 20,
-            reserve: false,
-        },
-        clocks: Vec::new(),
-        workload: Workload {
-            clients: 0,
-            idle: Vec::new(),
-            operations: 0,
-            sticky: 0,
-            keys: 1,
-            hot: 0,
-            mix: OperationMix::default(),
-            pipeline: 1,
-            think: still,
-            open: false,
-            attempt_timeout: Span(1),
-            patience: Span(1),
-            duplicate: 0,
-            abandon: 0,
-            reads: Default::default(),
-            value_size: 0,
-            boundaries: 0,
-            repeats: 0,
-        },
-        script: Vec::new(),
-        nemesis: Vec::new(),
-        budget: FaultBudget::Survivable,
-        heal: Heal {
-            at: Instant(1),
-            core: Vec::new(),
-            others: NonCoreFault::Gone,
-            progress_within: Span(1),
-            first_answer_within: Span(1),
-        },
-        checks: synod_scenario::plan::Checks::default(),
-        end: RunLimits {
-            time: Instant(1),
-            events: 1,
-        },
-        strategy: Strategy::default(),
-        overrides: Vec::new(),
-        branches: Vec::new(),
-        strikes: Vec::new(),
-    }
+    let mut plan = samples::idle(scenario, seed, 3);
+    (plan.clocks, plan.workload.keys) = (Vec::new(), 1);
+    (plan.workload.attempt_timeout, plan.workload.patience) = (Span(1), Span(1));
+    (plan.heal.progress_within, plan.heal.first_answer_within) = (Span(1), Span(1));
+    (plan.heal.at, plan.end.time, plan.end.events) = (Instant(1), Instant(1), 1);
+    plan
 }
 
 impl PlanSource for ScriptedSource {
+    released_methods!();
+
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         match target {
             Target::Mix(seed) => Ok(format!("smoke/mix-{}", seed % 3)),
@@ -241,7 +180,7 @@ impl PlanSource for ScriptedSource {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+    fn load_plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
         let scenario = self.scenario(target)?;
         let (Target::Mix(seed) | Target::Scenario(_, seed)) = target else {
             return Err("no seed".to_owned());
@@ -251,7 +190,7 @@ impl PlanSource for ScriptedSource {
             self.0,
             Behaviour::BugFailsEvery(_) | Behaviour::BugFailsTogether(_)
         ) {
-            let fault = Fault::Pause(ReplicaTarget::All);
+            let fault = Fault::on("pause", ReplicaTarget::All);
             plan.nemesis.push(TimedFault {
                 number: FaultNumber(1),
                 at: Instant(0),
@@ -269,11 +208,11 @@ impl PlanSource for ScriptedSource {
         })
     }
 
-    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
+    fn write_reproducer(&self, plan: &Plan, origin: &ReproMetadata) -> String {
         format!("# {} {} {}\n", plan.scenario, plan.seed, origin.digest)
     }
 
-    fn run(&mut self, spec: &RunSpec) -> RunOutcome {
+    fn run_plan(&mut self, spec: &RunSpec, _: &mut RunDetails) -> RunOutcome {
         let seed = spec.plan.seed;
         self.1 += 1;
         let noise = match self.0 {

@@ -10,14 +10,15 @@ use synod_adapter::internal::test_methods;
 use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::checkers::filter::CheckFilter;
-use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
+use synod_core::internal::run::{RunDetails, RunOutcome, RunSpec, run_with_checker};
 use synod_reports::fingerprint::normalise;
-use synod_scenario::plan::Plan;
-use synod_scenario::plan::samples;
+use synod_scenario::internal::plan::Plan;
+use synod_scenario::internal::plan::samples;
 
+use crate::internal::released_methods;
+use crate::internal::source::{LoadedPlan, PlanSource, ReproMetadata};
 use crate::pool::{Executor, WorkerPool};
 use crate::settings::{Artifacts, Job, Settings, Target};
-use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
 use crate::worker::work_from;
 
 /// The way in which a replica leaks memory.
@@ -99,6 +100,8 @@ impl Process for Replica {
 struct LeakySource;
 
 impl PlanSource for LeakySource {
+    released_methods!();
+
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         match target {
             Target::Scenario(name, _) => Ok(name.clone()),
@@ -106,7 +109,7 @@ impl PlanSource for LeakySource {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+    fn load_plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
         Ok(LoadedPlan {
             plan: Plan {
                 scenario: self.scenario(target)?,
@@ -120,11 +123,11 @@ impl PlanSource for LeakySource {
         })
     }
 
-    fn pin(&self, plan: &Plan, _: &ReproMetadata) -> String {
+    fn write_reproducer(&self, plan: &Plan, _: &ReproMetadata) -> String {
         plan.scenario.clone()
     }
 
-    fn run(&mut self, spec: &RunSpec) -> RunOutcome {
+    fn run_plan(&mut self, spec: &RunSpec, _: &mut RunDetails) -> RunOutcome {
         let (_, subject) = LEAKY_SUBJECTS
             .iter()
             .find(|(name, _)| *name == spec.plan.scenario)

@@ -405,8 +405,8 @@ fn waits(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_core::run::{Recording, RunOutcome, RunSpec, run};
-    use synod_scenario::plan::samples;
+    use synod_core::internal::run::{Recording, RunOutcome, RunSpec, run};
+    use synod_scenario::internal::plan::samples;
 
     fn storm(seed: u64, bug: Option<&str>) -> RunOutcome {
         run(&RunSpec {

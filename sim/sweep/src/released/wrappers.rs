@@ -7,14 +7,13 @@ use std::time::Duration;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::RunRecord;
 use synod_reports::tally::Tally;
-use synod_scenario::plan::Plan;
 
+use crate::internal::target_failure;
 use crate::invocation::Invocation;
 use crate::job::JobReport;
 use crate::result_folder::ResultFolder;
 use crate::settings::Settings;
-use crate::shrink::trial::{Trial, target_failure};
-use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner};
+use crate::shrink::trial_runner::TargetFailure;
 use crate::worker_process::WorkerProcess;
 
 /// Returns the CPU time of this process and of the replicas that it has run as children. Call this
@@ -92,32 +91,5 @@ impl TargetFailure {
     #[must_use]
     pub fn is_met(&self, record: &RunRecord) -> bool {
         Self::of(record).as_ref() == Some(self)
-    }
-}
-
-impl TrialRunner<'_> {
-    /// Returns whether a run reproduces the failure, in the same context and for the same reason.
-    #[must_use]
-    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
-        let (record, failure) = (record.clone(), TargetFailure::of(record));
-        self.is_reproduced_by(plan, &Trial { record, failure })
-    }
-
-    /// Runs a plan. A panic that escapes the run counts as a pass.
-    #[must_use]
-    pub fn run(&self, plan: &Plan) -> RunRecord {
-        self.trial(plan).record
-    }
-
-    /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
-    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
-        let trials = self.trials(plans).into_iter();
-        trials.map(|trial| Some(trial?.record)).collect()
-    }
-
-    /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
-    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
-        let (plan, trial) = self.uncached_trial(candidate)?;
-        Some((plan, trial.record))
     }
 }

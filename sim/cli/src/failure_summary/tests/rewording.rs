@@ -8,21 +8,22 @@ use synod_check::internal::{details_of, involved_in, with_detail};
 use synod_check::reason::FailureReason;
 use synod_check::trace::event_record::EventKind;
 use synod_check::verdict::RunFailure;
-use synod_core::run::{RunDetails, RunOutcome, RunSpec};
+use synod_core::internal::run::{RunDetails, RunOutcome, RunSpec};
 use synod_reports::fingerprint::fingerprint;
 use synod_reports::internal::{FailureDetails, with_fingerprint};
 use synod_reports::junit::ReplayCommand;
 use synod_reports::tally::check_and_message;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
+use synod_sweep::internal::job::{DetailedReport, execute_in_detail};
+use synod_sweep::internal::released_methods;
+use synod_sweep::internal::source::{LoadedPlan, PlanSource, ReproMetadata};
+use synod_sweep::internal::test_support::{NullListener, execution_options, info};
 use synod_sweep::internal::{duplicates, report_html};
-use synod_sweep::job::{DetailedReport, execute_in_detail};
 use synod_sweep::overview::write_overview;
 use synod_sweep::pool::Executor;
 use synod_sweep::result_folder::ResultFolder;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
-use synod_sweep::test_support::{NullListener, execution_options, info};
 use synod_sweep::{coordinator, scenario_source};
 
 use crate::gdb::AttachPoint;
@@ -39,20 +40,22 @@ struct Reworded {
 }
 
 impl PlanSource for Reworded {
+    released_methods!();
+
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         self.inner.scenario(target)
     }
 
-    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
-        self.inner.plan(target)
+    fn load_plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+        self.inner.load_plan(target)
     }
 
-    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
-        self.inner.pin(plan, origin)
+    fn write_reproducer(&self, plan: &Plan, origin: &ReproMetadata) -> String {
+        self.inner.write_reproducer(plan, origin)
     }
 
-    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
-        let mut outcome = self.inner.run_in_detail(spec, details);
+    fn run_plan(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
+        let mut outcome = self.inner.run_plan(spec, details);
         let record = &mut outcome.record;
         if let Some(failure) = self.failures.get(usize::try_from(spec.plan.seed).unwrap()) {
             (record.verdict, record.check) = (failure.class, Some(failure.check.to_owned()));

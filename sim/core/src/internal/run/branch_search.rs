@@ -21,7 +21,7 @@ use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{RunCoverage, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 use super::state::{Phase, Run};
 use crate::world::counters::Milestone;
@@ -226,7 +226,7 @@ impl BranchSearch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Checks, RunSpec, run};
+    use crate::internal::run::{Checks, RunSpec, run};
     use crate::world::testing;
     use synod_builtin::paxos::Synod;
     use synod_check::checkers::filter::CheckFilter;

@@ -22,11 +22,10 @@ use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PAN
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_scenario::choices::PPM_CERTAIN;
-use synod_scenario::plan::{Plan, Step, Verb};
+use synod_scenario::internal::plan::{Plan, Step, Verb};
 
 use super::{Checks, RunDetails, RunOutcome, RunSpec, determinism_check};
 use crate::panic_origin::is_harness_location;
-pub use crate::released::wrappers::decide;
 
 /// The cause of a failure that does not come from a checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -156,8 +155,11 @@ pub fn run_to_final_verdict(spec: &RunSpec) -> FinalOutcome {
     decide_in_detail(spec, Rerun::Skip, &mut super::run_in_detail).0
 }
 
-/// As [`decide`], with the details of the first execution.
-pub(crate) fn decide_in_detail(
+/// Executes `spec` with `execute`, which returns a raw verdict, and decides the final verdict.
+///
+/// The first call of `execute` is the run itself, and supplies the details. With [`Rerun::Compare`], one more
+/// call checks determinism, and after a mismatch two more locate the divergence.
+pub fn decide_in_detail(
     spec: &RunSpec,
     rerun: Rerun,
     execute: &mut dyn FnMut(&RunSpec, &mut RunDetails) -> RunOutcome,

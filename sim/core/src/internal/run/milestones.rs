@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use synod_check::verdict::TestOracle;
 use synod_reports::internal::Family::{Always, Knob, Sometimes};
 use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX};
-use synod_scenario::fault::NonCoreFault;
+use synod_scenario::internal::fault::NonCoreFault;
 use synod_scenario::internal::planned_knobs;
 
 use super::state::Run;

@@ -10,7 +10,7 @@ use synod_check::reason::FailureReason;
 use synod_check::verdict::{self, RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 use super::decision_source;
 use super::state::{Phase, Run, StepResult, WriteRound};
@@ -195,7 +195,7 @@ impl<J: TestOracle> Run<J> {
     /// Returns a new run of `plan` on this engine, without checks.
     pub(super) fn unchecked_run(&self, plan: Plan) -> Run<()> {
         let plan = Arc::new(plan);
-        let mut world = World::new(
+        let mut world = World::start(
             plan.clone(),
             self.world.subject(),
             self.world.setup().clone(),

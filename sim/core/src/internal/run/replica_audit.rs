@@ -5,8 +5,8 @@ use synod_adapter::{Node, Span};
 use synod_check::checkers::filter::REPLICA_AUDIT;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
-use synod_scenario::fault::NonCoreFault;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::fault::NonCoreFault;
+use synod_scenario::internal::plan::Plan;
 
 use super::state::{ObservedWorld, Run, StepResult, check_fork};
 use crate::world::replica_audit::{Finding, Occasion};
@@ -157,6 +157,7 @@ impl<J: TestOracle> Run<J> {
     fn all_reply_without_faults(&self) -> bool {
         let mut plan = Plan::clone(&self.plan);
         (
+            plan.setup,
             plan.script,
             plan.nemesis,
             plan.overrides,

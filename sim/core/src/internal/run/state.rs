@@ -26,8 +26,8 @@ use synod_check::verdict::{OUT_OF_MEMORY, RunFailure, TestOracle};
 use synod_reports::record::{Operations, ServiceMetrics, Verdict};
 use synod_scenario::choices::Branch;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
-use synod_scenario::fault::FaultBudget;
-use synod_scenario::plan::{Plan, run_length};
+use synod_scenario::internal::fault::FaultBudget;
+use synod_scenario::internal::plan::{Plan, run_length};
 
 use super::idle_catch_up::IdlePeriod;
 use super::milestones::MilestoneCounts;
@@ -55,7 +55,7 @@ synod_check::reasons! {
 
 /// The memory limit of the simulated world, about 100 times a typical run's use.
 ///
-/// A run that exceeds the limit gets the verdict `lost`. [Longer](synod_scenario::plan::run_length)
+/// A run that exceeds the limit gets the verdict `lost`. [Longer](synod_scenario::internal::plan::run_length)
 /// runs have a higher limit. Observers are not counted, so the verdict does not depend on them.
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
 /// The number of events between two checks of the memory limit.

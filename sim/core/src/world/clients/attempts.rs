@@ -264,8 +264,8 @@ mod tests {
     use synod_adapter::time::{Instant, Span};
     use synod_check::trace::event::{Event, Stamp};
     use synod_check::trace::observer::Observer;
-    use synod_scenario::fault::{CrashTiming, Fault, ReplicaTarget, UnsyncedSurvival};
-    use synod_scenario::plan::Distribution;
+    use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+    use synod_scenario::internal::plan::Distribution;
 
     /// Counts the operations of c2, and its messages to each replica.
     #[derive(Clone, Default)]
@@ -300,11 +300,7 @@ mod tests {
 
     #[test]
     fn retries_are_round_robin_after_the_heal() {
-        let outage = Fault::PowerLoss {
-            who: ReplicaTarget::All,
-            keep: UnsyncedSurvival::Any,
-            boundary: CrashTiming::Now,
-        };
+        let outage = Fault::on("power-loss", ReplicaTarget::All);
         let mut plan = testing::with(&[(0, 60_000, outage)]);
         (plan.cluster.replicas, plan.workload.clients) = (5, 2);
         plan.clocks.resize(5, plan.clocks[0]);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use synod_linearizability::history::operation::{Action, Call, FILLER, Text};
 use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey, Topic};
-use synod_scenario::plan::{Plan, Verb, Workload};
+use synod_scenario::internal::plan::{Plan, Verb, Workload};
 
 /// The keys of a run.
 #[derive(Clone, Debug)]
@@ -48,10 +48,9 @@ pub(crate) enum Kind {
     Delete,
 }
 
-impl Keys {
+impl From<&Plan> for Keys {
     /// Returns the keys of a plan.
-    #[must_use]
-    pub fn of(plan: &Plan) -> Self {
+    fn from(plan: &Plan) -> Self {
         let (mix, keys) = (plan.workload.mix, usize::from(plan.workload.keys));
         let has_other_writes = mix.put + mix.cas + mix.delete > 0;
         let appended = match (mix.append > 0, has_other_writes) {
@@ -64,19 +63,16 @@ impl Keys {
         let value_size = plan.workload.value_size as usize;
         let mut names: Vec<Text> = (0..plain).map(|key| text(&format!("k{key}"))).collect();
         names.extend((0..appended).map(|key| text(&format!("a{key}"))));
-        let preloads = plan
-            .faults()
-            .map(|fault| fault.without_trigger())
-            .filter(|fault| fault.kind() == "preload");
+        let preloads = plan.faults().filter(|fault| fault.kind() == "preload");
         let cold = preloads
-            .filter_map(|fault| fault.spec().get::<Option<u32>>("cold-keys"))
+            .filter_map(|fault| fault.spec.get::<Option<u32>>("cold-keys"))
             .max();
         names.extend((0..cold.unwrap_or(0)).map(|key| text(&format!("cold{key}"))));
         for step in &plan.script {
             let key = match &step.verb {
                 Verb::Invoke { call, .. } => &call.key,
                 Verb::Expect {
-                    what: synod_scenario::plan::Expectation::Value { key, .. },
+                    what: synod_scenario::internal::plan::Expectation::Value { key, .. },
                     ..
                 } => key,
                 _ => continue,
@@ -97,7 +93,9 @@ impl Keys {
             appended,
         }
     }
+}
 
+impl Keys {
     /// Draws the next operation of `client`, or returns `None` if there are no keys or no weights.
     ///
     /// Each decision draws exactly once, so that no decision shifts the random stream of another.
@@ -247,7 +245,7 @@ mod tests {
     use super::*;
     use crate::world::testing;
     use synod_scenario::choices::SeededSource;
-    use synod_scenario::plan::{Expectation, OperationMix, Step, When};
+    use synod_scenario::internal::plan::{Expectation, OperationMix, Step, When};
 
     #[test]
     fn a_third_of_the_keys_take_appends_only() {
@@ -260,7 +258,7 @@ mod tests {
             cas: 1,
             delete: 1,
         };
-        let keys = Keys::of(&plan);
+        let keys = Keys::from(&plan);
         assert_eq!((keys.plain, keys.appended), (4, 2));
         let mut choices = SeededSource::new(1);
         let mut seen = [0; 6];
@@ -281,7 +279,7 @@ mod tests {
     #[test]
     fn progress_key_differs_from_the_keys_of_the_script() {
         let mut plan = testing::plan(3);
-        let last = |plan: &Plan| Keys::of(plan).names.last().cloned();
+        let last = |plan: &Plan| Keys::from(plan).names.last().cloned();
         assert_eq!(last(&plan), Some(text("progress")));
         let read = |key| Step {
             when: When::Next,
@@ -313,7 +311,7 @@ mod tests {
             (PPM_CERTAIN, [2000, 0, 0, 0]),
         ] {
             plan.workload.hot = hot;
-            let (keys, mut choices) = (Keys::of(&plan), SeededSource::new(1));
+            let (keys, mut choices) = (Keys::from(&plan), SeededSource::new(1));
             let mut seen = [0_usize; 4];
             for _ in 0..2000 {
                 let drawn = keys.draw(&plan.workload, 0, &mut choices);
@@ -327,7 +325,7 @@ mod tests {
     #[test]
     fn appended_value_is_not_a_substring_of_another() {
         let plan = testing::plan(3);
-        let keys = Keys::of(&plan);
+        let keys = Keys::from(&plan);
         let drawn = OperationTemplate {
             key: 0,
             kind: Kind::Append,

@@ -4,11 +4,10 @@ use std::cmp::Reverse;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
-use synod_scenario::fault::{
-    Fault, LinkFault, Partition, PartitionShape, ReplicaTarget, SectorSelection, Side,
-    UnsyncedSurvival,
+use synod_scenario::internal::fault::{
+    Fault, Partition, PartitionShape, ReplicaTarget, SectorSelection, Side, UnsyncedSurvival,
 };
-use synod_scenario::plan::HealScope;
+use synod_scenario::internal::plan::HealScope;
 
 use super::{FencingFault, FencingSample, fenced_ballot};
 use crate::world::cluster::DynCluster;
@@ -59,14 +58,23 @@ impl FencingSample {
                     replicas: vec![ReplicaTarget::Nodes(nodes)],
                     clients: Vec::new(),
                 });
-                return Fault::Partition(Partition::Groups(sides.into()));
+                return Fault::new("partition").with(
+                    "partition",
+                    Partition::Groups {
+                        sides: sides.into(),
+                        is_one_way: false,
+                    },
+                );
             }
             FencingFault::Bridge => {
-                return Fault::Partition(Partition::Cut {
-                    cut: PartitionShape::Bridge,
-                    order: self.bridge_order(cluster),
-                    clients: Vec::new(),
-                });
+                return Fault::new("partition").with(
+                    "partition",
+                    Partition::Cut {
+                        cut: PartitionShape::Bridge,
+                        order: self.bridge_order(cluster),
+                        clients: Vec::new(),
+                    },
+                );
             }
             FencingFault::Succession => {
                 // From now on the old leaders can reach only clients.
@@ -79,11 +87,9 @@ impl FencingSample {
             | FencingFault::OneRots
             | FencingFault::DiskLoss => {}
         }
-        Fault::Links {
-            from: ReplicaTarget::Nodes(isolated),
-            to: ReplicaTarget::All,
-            fault: LinkFault::Clog,
-        }
+        Fault::new("clog")
+            .with("from", ReplicaTarget::Nodes(isolated))
+            .with("to", ReplicaTarget::All)
     }
 
     /// Returns the voters of the sampled ballot.

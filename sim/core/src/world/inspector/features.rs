@@ -108,7 +108,7 @@ mod tests {
     use crate::world::testing;
     use synod_adapter::ids::Node;
     use synod_adapter::time::Instant;
-    use synod_scenario::fault::{Fault, MessageFault, MessageFilter, ReleaseEvent, ReplicaTarget};
+    use synod_scenario::internal::fault::{Fault, ReplicaTarget};
 
     /// Returns the features after one second under `fault`.
     fn features(fault: Fault) -> Vec<u64> {
@@ -121,19 +121,15 @@ mod tests {
     }
 
     fn pause(nodes: &[u8]) -> Fault {
-        Fault::Pause(ReplicaTarget::Nodes(
-            nodes.iter().copied().map(Node).collect(),
-        ))
+        Fault::on(
+            "pause",
+            ReplicaTarget::Nodes(nodes.iter().copied().map(Node).collect()),
+        )
     }
 
-    fn from_r1_to_r2(fault: MessageFault) -> Fault {
-        let aim = MessageFilter {
-            from: ReplicaTarget::Nodes(vec![Node(0)]),
-            to: ReplicaTarget::Nodes(vec![Node(1)]),
-            kinds: Vec::new(),
-            nth: None,
-        };
-        Fault::Messages { aim, fault }
+    fn from_r1_to_r2(fault: Fault) -> Fault {
+        let [r1, r2] = [0, 1].map(|node| ReplicaTarget::Nodes(vec![Node(node)]));
+        fault.with("from", r1).with("to", r2)
     }
 
     #[test]
@@ -145,10 +141,10 @@ mod tests {
 
     #[test]
     fn late_messages_change_the_features() {
-        let unaffected = features(from_r1_to_r2(MessageFault::Lose(0)));
+        let unaffected = features(from_r1_to_r2(Fault::new("lose").with("rate", 0)));
         for fault in [
-            MessageFault::Delay(Span::from_millis(500)),
-            MessageFault::HoldBack(ReleaseEvent::End),
+            Fault::new("delay").with("by", Span::from_millis(500)),
+            Fault::new("hold-back"),
         ] {
             let delayed = features(from_r1_to_r2(fault.clone()));
             assert_ne!(delayed, unaffected, "{fault:?}");

@@ -5,8 +5,8 @@ use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::{FaultSite, Topic};
-use synod_scenario::fault::CrashTiming;
-use synod_scenario::internal::is_triggered;
+use synod_scenario::internal::fault::CrashTiming;
+use synod_scenario::internal::fault::ReplicaTarget;
 
 use super::Lifecycle;
 use super::losses::{count_lost_data, count_torn_writes};
@@ -47,8 +47,7 @@ impl Lifecycle<'_, '_> {
             }
             CrashTiming::InStep => self.crash_until_fault_ends(node, kind, fault),
             CrashTiming::Before(moment) => {
-                let (condition, nth) = moment.split_nth();
-                let trigger = CrashTrigger::Before(condition, nth - 1);
+                let trigger = CrashTrigger::Before(moment.event.clone(), moment.nth - 1);
                 machine.pending_crashes.push(pending(trigger));
             }
             CrashTiming::InRecovery { deaths } => {
@@ -80,7 +79,8 @@ impl Lifecycle<'_, '_> {
             let plan = &self.config.plan;
             self.trackers.triggered = self.trackers.on_trigger(plan, crash.fault, Some(node));
         }
-        let hits_only_the_first = triggered.is_some_and(|it| it.any_target(is_triggered));
+        let hits_only_the_first =
+            triggered.is_some_and(|it| it.any_target(|target| *target == ReplicaTarget::Triggered));
         for disarmed in self
             .config
             .replicas()

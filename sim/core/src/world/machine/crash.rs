@@ -2,7 +2,7 @@
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Span;
-use synod_scenario::fault::{Trigger, UnsyncedSurvival};
+use synod_scenario::internal::fault::{TriggerEvent, UnsyncedSurvival};
 
 /// The kind of a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,7 +37,7 @@ pub(crate) enum CrashTrigger {
     /// In the next step that has outputs, after a random number of them.
     InStep,
     /// Just before a matching output, in this boot or a later one, once this many more have passed.
-    Before(Trigger, usize),
+    Before(TriggerEvent, usize),
     /// During each of the next recoveries.
     InRecovery(RecoveryCrashes),
 }

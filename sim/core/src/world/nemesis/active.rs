@@ -5,8 +5,8 @@ use std::fmt::Arguments;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
-use synod_scenario::fault::{Fault, LinkFault, Trigger};
-use synod_scenario::kinds::{Deferred, DiskImpairment, Operation};
+use synod_scenario::internal::fault::{Fault, LinkFault};
+use synod_scenario::internal::kinds::{Deferred, DiskImpairment, Operation};
 
 use crate::world::context::Context;
 use crate::world::counters::Effect;
@@ -15,6 +15,8 @@ use crate::world::faults::old_copies::MemberBoot;
 use crate::world::scheduled_event::Port;
 
 /// A fault in effect. Its roles were resolved to replicas and links when it started.
+///
+/// Invariant: while `fault.when` is set, the fault only waits. It has no links, impairments or actions.
 #[derive(Clone)]
 pub(crate) struct ActiveFault {
     pub number: FaultNumber,
@@ -36,11 +38,9 @@ pub(crate) struct ActiveFault {
     pub copies: BTreeMap<Node, Option<MemberBoot>>,
     /// The actions that run when the fault ends.
     pub at_end: Vec<Deferred>,
-    /// The condition and the `nth` of a [`Fault::Before`].
-    pub trigger: Option<(Trigger, usize)>,
-    /// The matches of that condition at each replica, or under `None` at all replicas together.
+    /// The matches of [`Fault::when`] at each replica, or under `None` at all replicas together.
     pub matches: BTreeMap<Option<Node>, usize>,
-    /// The replica that has fired the trigger of a [`Fault::Before`], which is then about to start.
+    /// The replica that has fired [`Fault::when`]. The fault is then about to start.
     pub fired_by: Option<Node>,
 }
 
@@ -48,10 +48,6 @@ impl ActiveFault {
     /// Creates a fault on `nodes` that has no effect yet.
     pub fn new(number: FaultNumber, fault: Fault, nodes: Vec<Node>) -> Self {
         Self {
-            trigger: match &fault {
-                Fault::Before(trigger, _) => Some(trigger.split_nth()),
-                _ => None,
-            },
             matches: BTreeMap::new(),
             number,
             fault,

@@ -4,10 +4,6 @@ use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::assumptions::Clocks;
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
-use synod_scenario::fault::{Fault, Trigger};
-use synod_scenario::internal::ObservedTrigger;
-use synod_scenario::internal::is_file_pattern;
-use synod_scenario::value::name;
 
 use super::ActiveFault;
 use crate::world::context::Context;
@@ -56,52 +52,20 @@ impl Display for FaultDescription<'_> {
         };
         let mut text = match &it.ends {
             Some((from, to)) => format!(" from{} to{}", end(from), end(to)),
-            None if it.cuts.is_empty() && matches!(it.fault, Fault::Partition(..)) => {
+            None if it.cuts.is_empty() && it.fault.kind() == "partition" => {
                 " of no link".to_owned()
             }
             None if it.cuts.is_empty() => list(&Port::of_replicas(&it.nodes)),
             None => sides(&it.cuts, *replicas),
         };
-        if !matches!(it.fault, Fault::Before(..)) {
-            text = (it.fault.definition().describe)(&it.fault.spec(), &text, *clocks);
+        if it.fault.when.is_none() {
+            text = (it.fault.definition().describe)(&it.fault.spec, &text, *clocks);
         }
         write!(f, "{}{text}", it.fault.kind())?;
-        match it.fault.trigger().map(Trigger::split_nth) {
-            Some((trigger, 1)) => write!(f, " (trigger: {})", describe_trigger(&trigger)),
-            Some((trigger, nth)) => {
-                write!(f, " (trigger: {}, match {nth})", describe_trigger(&trigger))
-            }
+        match it.fault.trigger() {
+            Some(trigger) => write!(f, " (trigger: {trigger})"),
             None => Ok(()),
         }
-    }
-}
-
-/// Describes the output that fires `trigger`.
-fn describe_trigger(trigger: &Trigger) -> String {
-    let files = |prefix: &str| match prefix {
-        "" => String::new(),
-        pattern if is_file_pattern(pattern) => format!(" of {pattern}"),
-        prefix => format!(" of {prefix}*"),
-    };
-    if let Some(observed) = ObservedTrigger::of(trigger) {
-        return match observed {
-            ObservedTrigger::Sometimes(name) => format!("the assertion \"{name}\""),
-            ObservedTrigger::Logs(pattern) => format!("logging \"{pattern}\""),
-            ObservedTrigger::RareDiskOperation => "a rare disk operation".to_owned(),
-            ObservedTrigger::RareLogLine => "a rare log line".to_owned(),
-            ObservedTrigger::AckAfterDiskError => {
-                "the first write-ack after a disk error".to_owned()
-            }
-        };
-    }
-    match trigger {
-        Trigger::Send(kinds) if kinds.is_empty() => "sending any message".to_owned(),
-        Trigger::Send(kinds) => format!("sending {}", kinds.join(" or ")),
-        Trigger::Sync(prefix) => format!("between a write and the fsync{}", files(prefix)),
-        Trigger::Disk(operation, prefix) => format!("disk {}{}", name(*operation), files(prefix)),
-        Trigger::CompletesQuorum => "completes-quorum".to_owned(),
-        Trigger::ChangeProposed | Trigger::ChangeApplied => name(trigger.clone()).to_owned(),
-        Trigger::FirstAck => "first-ack after a change of leader".to_owned(),
     }
 }
 

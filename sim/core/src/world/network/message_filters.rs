@@ -12,7 +12,7 @@ use synod_adapter::process::Reader;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::MessageFate;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
-use synod_scenario::fault::{MessageFault, MessageFilter, ReleaseEvent};
+use synod_scenario::internal::fault::{MessageFault, MessageFilter, ReleaseEvent};
 use synod_scenario::message_kinds::{ROLES, includes_kind, includes_role};
 
 use crate::world::context::{Context, fraction_of};

@@ -2,9 +2,8 @@
 //! the replicas, and the caller supplies the leader.
 
 use synod_adapter::ids::{Client, Endpoint, Node};
-use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
-use synod_scenario::internal::split_direction;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::fault::{Partition, PartitionShape, ReplicaTarget};
+use synod_scenario::internal::plan::Plan;
 
 use crate::world::scheduled_event::Port;
 
@@ -42,14 +41,14 @@ pub fn links_cut_by(
 }
 
 /// Like [`links_cut_by`], for this many replicas and workload clients.
-pub(crate) fn ports_cut_by(
+pub(in crate::world) fn ports_cut_by(
     partition: &Partition,
     (replicas, clients): (u8, u16),
     leader: Option<Node>,
     mut resolve: impl FnMut(&ReplicaTarget) -> Vec<Node>,
 ) -> Vec<(Port, Port)> {
-    let sides = match partition {
-        Partition::Groups(sides) => sides,
+    let (sides, is_one_way) = match partition {
+        Partition::Groups { sides, is_one_way } => (sides, *is_one_way),
         Partition::Cut {
             cut,
             order,
@@ -66,7 +65,7 @@ pub(crate) fn ports_cut_by(
             );
         }
     };
-    let (sides, is_one_way) = split_direction(sides);
+
     // Each port, the number of replicas in the role that selects it, and its side.
     let mut claims: Vec<(Port, usize, usize)> = Vec::new();
     for (index, side) in sides.iter().enumerate() {
@@ -98,7 +97,7 @@ pub(crate) fn ports_cut_by(
 }
 
 /// Returns the links that the shape `cut` cuts.
-pub(crate) fn links(cut: PartitionShape, parties: Parties<'_>) -> Vec<(Port, Port)> {
+pub(in crate::world) fn links(cut: PartitionShape, parties: Parties<'_>) -> Vec<(Port, Port)> {
     let order = parties.order;
     let Some(first) = order.first().copied() else {
         return Vec::new();
@@ -168,7 +167,7 @@ pub(crate) fn links(cut: PartitionShape, parties: Parties<'_>) -> Vec<(Port, Por
 }
 
 /// Returns all links between different sides. There are no links between two clients.
-pub(crate) fn between(sides: &[Vec<Port>], replicas: u8) -> Vec<(Port, Port)> {
+pub(in crate::world) fn between(sides: &[Vec<Port>], replicas: u8) -> Vec<(Port, Port)> {
     let is_client = |port: Port| port.0 >= u16::from(replicas);
     let mut links = Vec::new();
     for (index, senders) in sides.iter().enumerate() {

@@ -1,17 +1,19 @@
 //! Evaluating the expectation of a running step.
 
 use synod_adapter::ids::{Client, Node};
+use synod_adapter::process::{FactLevel, Subject};
 use synod_linearizability::history::operation::Text;
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::Expectation;
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::plan::Expectation;
+use synod_scenario::internal::plan::Verb;
 
 use super::leadership::{acting_leader, claims_leadership};
 use super::{Running, exposes_role, quantified_replicas};
 use crate::world::clients::client::{Purpose, RequestParameters};
 use crate::world::cluster::DynCluster;
+use crate::world::expectation_text::Observed;
 use crate::world::machine::State;
 use crate::world::operator::Operator;
-use crate::world::script_messages::Observed;
 
 impl Running {
     /// Resolves each role of an expectation, until it selects some replicas. Returns false while the
@@ -151,5 +153,23 @@ impl Running {
             Expectation::Configuration(_) => Observed::Membership(&cluster.membership.log),
             Expectation::Halted(_) => Observed::Nothing,
         }
+    }
+}
+
+/// Returns whether `subject` exposes the state that `verb` waits for. True for a step that waits
+/// for no such state.
+#[must_use]
+pub fn is_observable(verb: &Verb, subject: &dyn Subject) -> bool {
+    let Verb::Expect { what, .. } = verb else {
+        return true;
+    };
+    if quantified_replicas(what).is_some_and(|target| !exposes_role(target, subject)) {
+        return false;
+    }
+    match what {
+        Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
+        Expectation::CaughtUp(_) => subject.tells_facts() != FactLevel::Nothing,
+        Expectation::Lag { .. } => subject.shows_media(),
+        _ => true,
     }
 }

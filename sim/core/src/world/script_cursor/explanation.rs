@@ -3,17 +3,16 @@
 
 use synod_adapter::ids::Node;
 use synod_check::trace::event::Outcome;
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::internal::is_triggered;
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan};
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::plan::{Expectation, ExpectedOutcome, Plan};
 
 use super::Running;
 use super::leadership::claims_leadership;
 use crate::world::cluster::DynCluster;
+use crate::world::expectation_text::describe_permitted;
 use crate::world::machine::State;
 use crate::world::operator::goal::nodes_of;
 use crate::world::quorum_audit::format_nodes;
-use crate::world::script_messages::describe_permitted;
 
 /// Explains an `outcome` that its `invoke` step does not permit.
 pub(super) fn of_outcome(plan: &Plan, permitted: &[ExpectedOutcome], outcome: &Outcome) -> String {
@@ -31,7 +30,7 @@ pub(super) fn of_outcome(plan: &Plan, permitted: &[ExpectedOutcome], outcome: &O
 /// Explains why `role` selects no replica.
 pub(super) const fn of_empty_role(role: Option<&ReplicaTarget>) -> &'static str {
     match role {
-        Some(role) if is_triggered(role) => "no trigger of a step has fired",
+        Some(ReplicaTarget::Triggered) => "no trigger of a step has fired",
         Some(ReplicaTarget::Leader) => "no replica has been leader",
         Some(ReplicaTarget::Follower) => "no voter other than the leader is running",
         Some(ReplicaTarget::Others) => "the leader is the only replica",

@@ -5,18 +5,20 @@
 //! shows whether replicas have caught up, so that expectation always waits for its full time. It is
 //! evaluated at the end, and passes if checks do not use instrumentation.
 
-use synod_adapter::ids::{Client, Node};
+use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::time::Span;
-use synod_scenario::fault::{CrashTiming, Fault};
-use synod_scenario::kinds::Trait;
-use synod_scenario::plan::{EntryDraw, ExpectedOutcome, Verb};
+use synod_scenario::internal::fault::{CrashTiming, Fault, ReplicaTarget};
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::plan::{EntryDraw, ExpectedOutcome, Plan, Verb};
 
-use super::{Phase, Running, ScriptCursor, explanation, is_client_visible, quantified_replicas};
+use super::{
+    Phase, Running, ScriptCursor, expectations::is_observable, explanation, quantified_replicas,
+};
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
+use crate::world::expectation_text;
 use crate::world::faults::FaultInjector;
 use crate::world::machine::PendingCrash;
 use crate::world::scheduled_event::ScheduledEvent;
-use crate::world::script_messages;
 
 /// The longest time that the script waits for a crash that is to occur inside a step.
 const CRASH_IN_STEP_TIMEOUT: Span = Span::from_secs(1);
@@ -26,7 +28,7 @@ enum StepStatus {
     Complete,
     Pending,
     /// Holds what was expected and seen, and why that does not count.
-    Failed(script_messages::Finding, String),
+    Failed(expectation_text::Finding, String),
 }
 
 impl StepStatus {
@@ -45,20 +47,24 @@ impl ScriptCursor {
         self.tick = false;
         let plan = faults.cluster.config.plan.clone();
         self.process_answers(&mut faults.cluster.ctx, &plan);
+        if !self.prepare(faults, &plan) {
+            return;
+        }
         while let Some(step) = plan.script.get(self.at) {
             match self.phase {
                 Phase::Fresh => self.schedule_step(&mut faults.cluster.ctx, &step.when),
                 Phase::Waiting(start) if start > faults.cluster.ctx.now => return,
-                Phase::Waiting(_) => self.start_step(faults, &step.verb),
+                Phase::Waiting(_) => match self.start_route(faults, &step.verb) {
+                    Ok(()) => self.start_step(faults, &step.verb),
+                    Err(role) => {
+                        let why = explanation::of_empty_role(Some(role)).to_owned();
+                        let finding = expectation_text::no_recipient(role).into();
+                        return self.fail(&plan, self.at, &finding, why);
+                    }
+                },
                 Phase::Running(_) => match self.poll_step(faults, reader, &step.verb) {
                     StepStatus::Pending => return,
-                    StepStatus::Complete => {
-                        let was_preparing = self.is_preparing(&plan);
-                        self.complete_step();
-                        if was_preparing && !self.is_preparing(&plan) {
-                            faults.cluster.clients.begin(&mut faults.cluster.ctx);
-                        }
-                    }
+                    StepStatus::Complete => self.complete_step(),
                     StepStatus::Failed(message, explanation) => {
                         return self.fail(&plan, self.at, &message, explanation);
                     }
@@ -67,8 +73,47 @@ impl ScriptCursor {
         }
     }
 
+    /// Starts the faults of the setup, each when the previous one is complete. Returns whether all are.
+    fn prepare(&mut self, faults: &mut FaultInjector<'_, '_>, plan: &Plan) -> bool {
+        while let Some(fault) = plan.setup.get(self.prepared) {
+            assert_eq!(self.at, 0, "the script has started before {fault:?}");
+            if matches!(self.phase, Phase::Fresh) {
+                faults.start_fault(FaultNumber::NONE, fault, None);
+                self.phase = Phase::Running(Running::default());
+            }
+            // The operator polls until it has reached its goal.
+            let is_request = !fault.has(Trait::AwaitsService);
+            if is_request && faults.cluster.membership.next_poll.is_some() {
+                return false;
+            }
+            (self.prepared, self.phase) = (self.prepared + 1, Phase::Fresh);
+            if is_request && !self.is_preparing(plan) {
+                faults.cluster.clients.begin(&mut faults.cluster.ctx);
+            }
+        }
+        true
+    }
+
+    /// Directs the operation of an `invoke` to its replica. Fails with a role that selects none, if the step
+    /// expects an outcome: the operation would go to whichever replica its client prefers.
+    fn start_route<'v>(
+        &self,
+        faults: &mut FaultInjector<'_, '_>,
+        verb: &'v Verb,
+    ) -> Result<(), &'v ReplicaTarget> {
+        if let Verb::Invoke { route, .. } = verb
+            && let Some(route) = route
+        {
+            let nodes = faults.start_fault(route.number, &route.fault, route.hold);
+            if nodes.is_empty() && self.expecting.includes(verb) {
+                return route.fault.target().map_or(Ok(()), Err);
+            }
+        }
+        Ok(())
+    }
+
     fn start_step(&mut self, faults: &mut FaultInjector<'_, '_>, verb: &Verb) {
-        if self.expecting.includes(verb) && is_client_visible(verb, faults.cluster.config.subject) {
+        if self.expecting.includes(verb) && is_observable(verb, faults.cluster.config.subject) {
             self.judged += 1;
         }
         let committed = faults.cluster.instrumentation.committed;
@@ -81,12 +126,9 @@ impl ScriptCursor {
         self.phase = Phase::Running(Running {
             by: deadline,
             read_at: Some(ctx.now),
-            read: None,
-            has_lost_read: false,
             nodes,
-            voters: Vec::new(),
-            leader: None,
             chosen: committed,
+            ..Running::default()
         });
     }
 
@@ -120,6 +162,7 @@ impl ScriptCursor {
                 call,
                 expect,
                 background,
+                ..
             } => {
                 self.background += usize::from(*background);
                 let index = u32::try_from(self.at).expect("step indices fit in 32 bits");
@@ -176,29 +219,6 @@ impl ScriptCursor {
                 };
                 StepStatus::complete_if(expired || !step.nodes.iter().any(is_pending))
             }
-            Verb::Inject { fault, .. } if fault.definition().has(Trait::AwaitsService) => {
-                StepStatus::Complete
-            }
-            Verb::Inject { fault, .. } if fault.definition().prepares_run() => {
-                // The operator polls until it has reached its goal.
-                StepStatus::complete_if(faults.cluster.membership.next_poll.is_none())
-            }
-            // The operation of the next step would go to whichever replica its client prefers.
-            Verb::Inject { fault, .. }
-                if !fault.definition().is_action() && step.nodes.is_empty() =>
-            {
-                let invoke = faults.cluster.config.plan.script.get(self.at + 1);
-                match fault
-                    .target()
-                    .filter(|_| invoke.is_some_and(|it| self.expecting.includes(&it.verb)))
-                {
-                    Some(role) => StepStatus::Failed(
-                        script_messages::no_recipient(role).into(),
-                        explanation::of_empty_role(Some(role)).to_owned(),
-                    ),
-                    None => StepStatus::Complete,
-                }
-            }
             Verb::Inject { .. } | Verb::Heal(_) | Verb::Restart(_) | Verb::Resume(_) => {
                 StepStatus::Complete
             }
@@ -228,18 +248,19 @@ impl ScriptCursor {
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
                     _ if !self.expecting.includes(verb) => StepStatus::complete_if(expired),
                     None if expired => StepStatus::Failed(
-                        script_messages::unread(what, step.read.is_some()),
+                        expectation_text::unread(what, step.read.is_some()),
                         explanation::of_replicas(faults.cluster),
                     ),
                     Some(false) if expired || throughout.is_some() => {
                         if !has_replicas {
                             return StepStatus::Failed(
-                                script_messages::empty_role(what).into(),
+                                expectation_text::empty_role(what).into(),
                                 explanation::of_empty_role(quantified_replicas(what)).to_owned(),
                             );
                         }
                         let observed = step.observed_instead_of(faults.cluster, what);
-                        let message = script_messages::unmet(what, *within, *throughout, &observed);
+                        let message =
+                            expectation_text::unmet(what, *within, *throughout, &observed);
                         let mut why = explanation::of_condition(faults.cluster, step, what);
                         if let (Some(span), Some(end)) = (throughout, step.by) {
                             let held =
@@ -267,15 +288,6 @@ fn time_limit(verb: &Verb) -> Option<Span> {
     }
 }
 
-const fn is_crash_in_step(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Kill {
-            boundary: CrashTiming::InStep,
-            ..
-        } | Fault::PowerLoss {
-            boundary: CrashTiming::InStep,
-            ..
-        }
-    )
+fn is_crash_in_step(fault: &Fault) -> bool {
+    fault.when.is_none() && fault.crash_timing() == Some(&CrashTiming::InStep)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::internal::test_methods;
 use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
-use synod_scenario::plan::Clock;
+use synod_scenario::internal::plan::Clock;
 
 use super::*;
 use crate::ping::NullCodec;
@@ -138,7 +138,7 @@ static EXACT: LeaseSubject = LeaseSubject(Clocks {
 });
 
 fn drift(who: ReplicaTarget, ppm: i32) -> Fault {
-    Fault::ClockDrift { who, ppm }
+    Fault::on("clock-drift", who).with("rate", ppm)
 }
 
 /// Returns a plan with `faults` and a network latency of 1 ns.
@@ -163,16 +163,13 @@ fn clock_faults_stay_within_the_assumed_bounds() {
             let later = seed % 300;
             let ppm = [-400_000, -700, 700, 400_000][seed as usize % 4];
             let by = [-3_000_000_000, 3_000_000_000][seed as usize / 4 % 2];
-            let jump = Fault::ClockJump {
-                who: ReplicaTarget::All,
-                by,
-            };
+            let jump = Fault::on("clock-jump", ReplicaTarget::All).with("by", by);
             let mut plan = low_latency_plan(&[
                 (200 + later, 500, drift(r1(), ppm)),
                 (
                     300 + later,
                     300,
-                    Fault::Suspend(ReplicaTarget::Nodes(vec![Node(1)])),
+                    Fault::on("pause", ReplicaTarget::Nodes(vec![Node(1)])).with("suspended", true),
                 ),
                 (900 + later, 0, jump),
                 (1000 + later, 400, drift(ReplicaTarget::All, -ppm)),
@@ -192,11 +189,15 @@ fn clock_faults_stay_within_the_assumed_bounds() {
 
 #[test]
 fn clock_faults_exceed_the_bounds_under_beyond_contract() {
-    let jump = |by| Fault::ClockJump { who: r1(), by };
+    let jump = |by| Fault::on("clock-jump", r1()).with("by", by);
     let clock = |drift, offset| Clock { drift, offset };
     for (fault, clock, halt_reason) in [
         (Some(drift(r1(), 5_000)), None, EARLY_EXPIRY),
-        (Some(Fault::Suspend(r1())), None, EARLY_EXPIRY),
+        (
+            Some(Fault::on("pause", r1()).with("suspended", true)),
+            None,
+            EARLY_EXPIRY,
+        ),
         (Some(jump(300_000_000)), None, FUTURE_TIMESTAMP),
         (None, Some(clock(5_000, 0)), EARLY_EXPIRY),
         (None, Some(clock(0, 300_000_000)), FUTURE_TIMESTAMP),

@@ -4,20 +4,14 @@ use super::*;
 
 #[test]
 fn crashed_process_restarts_when_its_fault_ends() {
-    let now = Fault::Kill {
-        who: r1(),
-        boundary: CrashTiming::Now,
-    };
+    let now = Fault::on("kill", r1());
     assert_eq!(
         lifecycle_events(&[(600, 400, now.clone())]),
         [(600, "r1 killed".to_owned()), (1000, "r1 boots".to_owned())]
     );
     for deaths in [1, 3] {
-        let recovery = Fault::PowerLoss {
-            who: r1(),
-            keep: UnsyncedSurvival::Any,
-            boundary: CrashTiming::InRecovery { deaths },
-        };
+        let recovery =
+            Fault::on("power-loss", r1()).with("boundary", CrashTiming::InRecovery { deaths });
         let events: Vec<String> = lifecycle_events(&[(600, 400, recovery)])
             .into_iter()
             .map(|(_, text)| text)
@@ -25,10 +19,7 @@ fn crashed_process_restarts_when_its_fault_ends() {
         let each = ["r1 loses power", "r1 boots"];
         assert_eq!(events, each.repeat(1 + usize::from(deaths)));
     }
-    let in_step = Fault::Kill {
-        who: r1(),
-        boundary: CrashTiming::InStep,
-    };
+    let in_step = Fault::on("kill", r1()).with("boundary", CrashTiming::InStep);
     let deaths = lifecycle_events(&[(600, 400, in_step)]);
     assert!(
         deaths[0].1 == "r1 killed"
@@ -52,10 +43,7 @@ fn crash_in_a_step_discards_the_remaining_outputs() {
             let mut plan = testing::with(&[(
                 600,
                 2400,
-                Fault::Kill {
-                    who: r1(),
-                    boundary: boundary.clone(),
-                },
+                Fault::on("kill", r1()).with("boundary", boundary.clone()),
             )]);
             plan.seed = seed;
             plan.workload.operations = 0;
@@ -88,14 +76,7 @@ impl Observer for HeartbeatCounter {
 
 #[test]
 fn messages_outlive_the_boot_that_sent_them() {
-    let mut plan = testing::with(&[(
-        600,
-        1,
-        Fault::Kill {
-            who: r1(),
-            boundary: CrashTiming::Now,
-        },
-    )]);
+    let mut plan = testing::with(&[(600, 1, Fault::on("kill", r1()))]);
     plan.network.latency = Distribution::Uniform(Span::from_millis(5), Span::from_millis(80));
     assert!(run_plan(plan).milestones(Milestone::StaleMessageDelivered) > 0);
 }
@@ -127,11 +108,7 @@ impl Observer for SurvivingSectors {
 fn unsynced_data_that_survives_a_power_loss_is_reported_as_durable() {
     let survives = |keep| {
         let losses = (0..20).map(|seed| {
-            let loss = Fault::PowerLoss {
-                who: r1(),
-                keep,
-                boundary: CrashTiming::Now,
-            };
+            let loss = Fault::on("power-loss", r1()).with("keep", keep);
             let mut plan = testing::with(&[(500 + 7 * seed, 100, loss)]);
             plan.disk.sync = Distribution::Constant(Span::from_millis(20));
             let mut world = world(plan, SurvivingSectors::default());

@@ -139,19 +139,15 @@ fn run_counter(seed: u64, beyond: bool) -> World<()> {
     let deaths = (1..20).map(|turn| {
         let (who, boundary) = (r1(), CrashTiming::Now);
         let fault = if turn % 3 == 0 {
-            Fault::Kill { who, boundary }
+            Fault::on("kill", who).with("boundary", boundary)
         } else {
-            Fault::PowerLoss {
-                who,
-                keep: UnsyncedSurvival::Any,
-                boundary,
-            }
+            Fault::on("power-loss", who).with("boundary", boundary)
         };
         (50 * turn, 10, fault)
     });
     let (who, ppm) = (r1(), 20_000);
-    let syncs = Fault::SyncFailure { who, ppm };
-    let writes = Fault::WriteFailure { who: r1(), ppm };
+    let syncs = Fault::on("sync-failure", who).with("rate", ppm);
+    let writes = Fault::on("write-failure", r1()).with("rate", ppm);
     let failures = [(300, 200, syncs), (600, 200, writes)];
     let mut plan = testing::with(&deaths.chain(failures).collect::<Vec<_>>());
     plan.nemesis.sort_by_key(|timed| timed.at);

@@ -1,136 +1,76 @@
 //! Each kind of fault takes effect and is counted.
 
-use synod_scenario::fault::{
-    LinkFault, MessageFault, MessageFilter, ReleaseEvent, SectorSelection,
-};
-
 use super::*;
 
 #[test]
 fn every_fault_kind_takes_effect() {
-    let link = |fault| Fault::Links {
-        from: ReplicaTarget::All,
-        to: r1(),
-        fault,
-    };
-    let messages = |fault| Fault::Messages {
-        aim: MessageFilter {
-            from: ReplicaTarget::All,
-            to: r1(),
-            kinds: Vec::new(),
-            nth: None,
-        },
-        fault,
-    };
+    let to_r1 = |kind| Fault::new(kind).with("to", r1());
     let ms = Span::from_millis;
     let cases = [
         (
             testing::cut(PartitionShape::IsolateLeader),
             Effect::Partition,
         ),
-        (link(LinkFault::Clog), Effect::Clog),
-        (link(LinkFault::Slow(ms(7))), Effect::SlowLink),
-        (messages(MessageFault::Lose(300_000)), Effect::Lose),
+        (to_r1("clog"), Effect::Clog),
+        (to_r1("slow-link").with("by", ms(7)), Effect::SlowLink),
+        (to_r1("lose").with("rate", 300_000), Effect::Lose),
         (
-            messages(MessageFault::Duplicate {
-                ppm: 300_000,
-                later: ms(30),
-            }),
+            to_r1("duplicate")
+                .with("rate", 300_000)
+                .with("later", ms(30)),
             Effect::Duplicate,
         ),
-        (messages(MessageFault::Corrupt(300_000)), Effect::Corrupt),
-        (messages(MessageFault::Delay(ms(30))), Effect::Delay),
+        (to_r1("corrupt").with("rate", 300_000), Effect::Corrupt),
+        (to_r1("delay").with("by", ms(30)), Effect::Delay),
+        (to_r1("hold-back"), Effect::HoldBack),
+        (Fault::on("kill", r1()), Effect::Kill),
         (
-            messages(MessageFault::HoldBack(ReleaseEvent::End)),
-            Effect::HoldBack,
-        ),
-        (
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::Now,
-            },
-            Effect::Kill,
-        ),
-        (
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::InStep,
-            },
+            Fault::on("kill", r1()).with("boundary", CrashTiming::InStep),
             Effect::DiedInStep,
         ),
         (
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::IN_RECOVERY,
-            },
+            Fault::on("kill", r1()).with("boundary", CrashTiming::IN_RECOVERY),
             Effect::DiedInRecovery,
         ),
+        (Fault::on("power-loss", r1()), Effect::PowerLoss),
         (
-            Fault::PowerLoss {
-                who: r1(),
-                keep: UnsyncedSurvival::Any,
-                boundary: CrashTiming::Now,
-            },
-            Effect::PowerLoss,
-        ),
-        (
-            Fault::PowerLoss {
-                who: r1(),
-                keep: UnsyncedSurvival::Nothing,
-                boundary: CrashTiming::InStep,
-            },
+            Fault::on("power-loss", r1())
+                .with("keep", UnsyncedSurvival::Nothing)
+                .with("boundary", CrashTiming::InStep),
             Effect::DiedInStep,
         ),
         (
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::Before(Trigger::Send(Vec::new())),
-            },
+            Fault::on("kill", r1()).with(
+                "boundary",
+                CrashTiming::Before(TriggerEvent::Send(Vec::new()).into()),
+            ),
             Effect::DiedAtMoment,
         ),
-        (Fault::Pause(r1()), Effect::Pause),
+        (Fault::on("pause", r1()), Effect::Pause),
         (
-            Fault::SlowCpu {
-                who: r1(),
-                by: ms(3),
-            },
+            Fault::on("slow-cpu", r1()).with("by", ms(3)),
             Effect::SlowCpu,
         ),
         (
-            Fault::SyncFailure {
-                who: ReplicaTarget::All,
-                ppm: 900_000,
-            },
+            Fault::on("sync-failure", ReplicaTarget::All).with("rate", 900_000),
             Effect::SyncFailure,
         ),
         (
-            Fault::WriteFailure {
-                who: ReplicaTarget::All,
-                ppm: 900_000,
-            },
+            Fault::on("write-failure", ReplicaTarget::All).with("rate", 900_000),
             Effect::WriteFailure,
         ),
-        (Fault::DiskFull(ReplicaTarget::All), Effect::DiskFull),
+        (Fault::on("disk-full", ReplicaTarget::All), Effect::DiskFull),
         (
-            Fault::SlowDisk {
-                who: ReplicaTarget::All,
-                by: ms(4),
-            },
+            Fault::on("slow-disk", ReplicaTarget::All).with("by", ms(4)),
             Effect::SlowDisk,
         ),
-        (Fault::DiskStall(ReplicaTarget::All), Effect::DiskStall),
         (
-            Fault::BitRot {
-                who: ReplicaTarget::All,
-                spots: SectorSelection::anywhere(1),
-            },
-            Effect::BitRot,
+            Fault::on("disk-stall", ReplicaTarget::All),
+            Effect::DiskStall,
         ),
+        (Fault::on("bit-rot", ReplicaTarget::All), Effect::BitRot),
         (
-            Fault::ClockDrift {
-                who: r1(),
-                ppm: 400,
-            },
+            Fault::on("clock-drift", r1()).with("rate", 400),
             Effect::ClockDrift,
         ),
     ];
@@ -153,21 +93,11 @@ fn every_fault_kind_takes_effect() {
         assert_ne!(world.digest(), quiet.digest());
     }
     let read_failure = [
-        (
-            600,
-            50,
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::Now,
-            },
-        ),
+        (600, 50, Fault::on("kill", r1())),
         (
             550,
             400,
-            Fault::ReadFailure {
-                who: r1(),
-                ppm: 900_000,
-            },
+            Fault::on("read-failure", r1()).with("rate", 900_000),
         ),
     ];
     let world = run_plan(testing::with(&read_failure));
@@ -230,10 +160,7 @@ fn isolating_the_primary_causes_one_leader_change_and_two_live_leaders() {
 
 #[test]
 fn failure_rate_of_zero_fails_no_operation() {
-    let never = Fault::SyncFailure {
-        who: ReplicaTarget::All,
-        ppm: 0,
-    };
+    let never = Fault::on("sync-failure", ReplicaTarget::All).with("rate", 0);
     let mut world = world(testing::with(&[(0, 2000, never)]), ());
     world.run_until(Instant(2_000_000_000));
     let failed = world

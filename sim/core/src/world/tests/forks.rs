@@ -85,7 +85,7 @@ fn audit_ends_when_its_observer_stops_the_run() {
 #[test]
 fn audit_fork_has_no_misdirected_writes() {
     for stop in [300, 500, 700] {
-        let misdirect = Fault::MisdirectedWrite(ReplicaTarget::All);
+        let misdirect = Fault::on("misdirected-write", ReplicaTarget::All);
         let mut world = world(testing::with(&[(250, 2000, misdirect)]), ());
         world.run_until(Instant(stop * 1_000_000));
         let all = [Node(0), Node(1), Node(2)];

@@ -13,10 +13,8 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
 use synod_scenario::choices::SeededSource;
-use synod_scenario::fault::{
-    CrashTiming, Fault, MessageFault, MessageFilter, PartitionShape, ReleaseEvent, ReplicaTarget,
-};
-use synod_scenario::plan::{Plan, TimedFault};
+use synod_scenario::internal::fault::{Fault, PartitionShape, ReplicaTarget};
+use synod_scenario::internal::plan::{Plan, TimedFault};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ping::NullCodec;
@@ -186,28 +184,23 @@ static SESSIONS: CounterSubject = CounterSubject(Links::Sessions);
 fn plan(seed: u64, beyond: bool) -> Plan {
     let mut plan = storm(seed);
     plan.network.beyond_contract = beyond;
-    plan.network.latency = synod_scenario::plan::Distribution::Exponential {
+    plan.network.latency = synod_scenario::internal::plan::Distribution::Exponential {
         mean: Span::from_millis(4),
         max: Span::from_millis(60),
     };
     let faults = [
-        MessageFault::Lose(5_000),
-        MessageFault::Duplicate {
-            ppm: 100_000,
-            later: Span::from_millis(50),
-        },
-        MessageFault::Corrupt(5_000),
-        MessageFault::Delay(Span::from_millis(100)),
-        MessageFault::HoldBack(ReleaseEvent::End),
+        Fault::new("lose").with("rate", 5_000),
+        Fault::new("duplicate")
+            .with("rate", 100_000)
+            .with("later", Span::from_millis(50)),
+        Fault::new("corrupt").with("rate", 5_000),
+        Fault::new("delay").with("by", Span::from_millis(100)),
+        Fault::new("hold-back"),
     ];
     let targeted = faults.into_iter().zip(1..).map(|(fault, place)| {
-        let aim = MessageFilter {
-            from: ReplicaTarget::All,
-            to: ReplicaTarget::Nodes(vec![Node(place % 3)]),
-            kinds: Vec::new(),
-            nth: (place == 5).then_some(7),
-        };
-        (u64::from(place) * 300, 250, Fault::Messages { aim, fault })
+        let fault = fault.with("to", ReplicaTarget::Nodes(vec![Node(place % 3)]));
+        let fault = fault.with("nth", (place == 5).then_some(7));
+        (u64::from(place) * 300, 250, fault)
     });
     let cuts = [
         (400, 30, cut(PartitionShape::Ring)),
@@ -233,7 +226,7 @@ fn counter_world<O: Observer>(
 ) -> World<O> {
     let setup = testing::setup(&plan, ProbeLevel::Nothing);
     let choices = Box::new(SeededSource::new(seed));
-    World::new(Arc::new(plan), subject, setup, choices, observer)
+    World::start(Arc::new(plan), subject, setup, choices, observer)
 }
 
 /// Runs one seed. Returns the reason of the first halt, the highest session number, and the number
@@ -292,16 +285,10 @@ fn link_guarantees_break_under_beyond_contract() {
 #[test]
 fn targeted_fault_breaks_a_session_despite_background_loss() {
     for (fault, effect) in [
-        (MessageFault::Lose(1_000_000), Effect::Lose),
-        (MessageFault::Corrupt(1_000_000), Effect::Corrupt),
+        (Fault::new("lose"), Effect::Lose),
+        (Fault::new("corrupt"), Effect::Corrupt),
     ] {
-        let aim = MessageFilter {
-            from: ReplicaTarget::All,
-            to: ReplicaTarget::All,
-            kinds: Vec::new(),
-            nth: Some(3),
-        };
-        let mut plan = testing::with(&[(100, 500, Fault::Messages { aim, fault })]);
+        let mut plan = testing::with(&[(100, 500, fault.with("nth", 3))]);
         plan.network.loss = 1_000_000;
         let mut world = counter_world(&SESSIONS, plan, 1, ());
         world.run_until(Instant(0) + Span::from_secs(1));
@@ -336,10 +323,7 @@ impl Observer for PostCrashDeliveries {
 #[test]
 fn messages_sent_before_a_kill_still_arrive() {
     let delivered = (0..20).map(|seed| {
-        let kill = Fault::Kill {
-            who: ReplicaTarget::Nodes(vec![Node(0)]),
-            boundary: CrashTiming::Now,
-        };
+        let kill = Fault::on("kill", ReplicaTarget::Nodes(vec![Node(0)]));
         let plan = testing::with(&[(601 + seed, 300, kill)]);
         let mut world = counter_world(&SESSIONS, plan, seed, PostCrashDeliveries::default());
         world.run_until(Instant(0) + Span::from_secs(1));

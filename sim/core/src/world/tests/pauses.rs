@@ -75,7 +75,7 @@ fn run_broadcasters(faults: &[(u64, u64, Fault)]) -> impl Iterator<Item = World<
 
 fn broadcast_world(plan: &Arc<Plan>, choices: Box<dyn DecisionSource>) -> World<SendTimes> {
     let setup = testing::setup(plan, ProbeLevel::Nothing);
-    World::new(
+    World::start(
         plan.clone(),
         &BroadcastSubject,
         setup,
@@ -125,7 +125,7 @@ fn timer_is_late_by_at_most_the_maximum_network_latency() {
 #[test]
 fn stale_clock_reading_is_never_older_than_its_input() {
     let mut stale = 0;
-    for world in run_broadcasters(&[(607, 60, Fault::Pause(r1()))]) {
+    for world in run_broadcasters(&[(607, 60, Fault::on("pause", r1()))]) {
         assert_eq!(world.unexplained_halt(), None);
         stale += world.effects(Effect::StaleSample);
     }
@@ -134,12 +134,9 @@ fn stale_clock_reading_is_never_older_than_its_input() {
 
 #[test]
 fn slow_process_gets_its_deadline_after_a_pause_without_other_inputs() {
-    let slow = Fault::SlowCpu {
-        who: r1(),
-        by: Span::from_millis(1),
-    };
+    let slow = Fault::on("slow-cpu", r1()).with("by", Span::from_millis(1));
     let alone = testing::cut(PartitionShape::IsolateLeader);
-    let pause = Fault::Pause(r1());
+    let pause = Fault::on("pause", r1());
     for world in run_broadcasters(&[(500, 300, slow), (500, 300, alone), (607, 40, pause)]) {
         let sent = &world.observer().0;
         let after = sent.iter().filter(|at| **at > 647_000_000);
@@ -158,16 +155,13 @@ fn suspension_stops_the_clocks_until_a_resume_or_a_boot() {
             [now.mono, now.wall - EPOCH].map(|ticks| ticks / 1_000_000)
         })
     };
-    let suspend = (600, 400, Fault::Suspend(r1()));
+    let suspend = (600, 400, Fault::on("pause", r1()).with("suspended", true));
     let still = [[600; 2], [600; 2], [1100; 2]];
     assert_eq!(
         reads(std::slice::from_ref(&suspend), [600, 900, 1500]),
         still
     );
-    let kill = Fault::Kill {
-        who: r1(),
-        boundary: CrashTiming::Now,
-    };
+    let kill = Fault::on("kill", r1());
     let booted = [[600; 2], [100, 700], [700, 1300]];
     assert_eq!(
         reads(&[suspend, (700, 100, kill)], [700, 900, 1500]),
@@ -215,24 +209,14 @@ fn slow_process_takes_one_input_at_a_time_and_sends_at_the_end_of_each_step() {
             .min()
             .expect("r1 sent more than once")
     };
-    let busy = Fault::SlowCpu {
-        who: r1(),
-        by: Span::from_millis(8),
-    };
+    let busy = Fault::on("slow-cpu", r1()).with("by", Span::from_millis(8));
     let quiet = shortest_gap(&[]);
     assert!(quiet < 5_000_000, "{quiet}");
     assert!(shortest_gap(&[(600, 1000, busy.clone())]) >= 8_000_000);
     // A crash discards the queued inputs and the step in progress.
     let killed = run_plan(testing::with(&[
         (600, 1000, busy),
-        (
-            900,
-            300,
-            Fault::Kill {
-                who: r1(),
-                boundary: CrashTiming::Now,
-            },
-        ),
+        (900, 300, Fault::on("kill", r1())),
     ]));
     assert!(
         killed.are_ready(&[Node(0), Node(1), Node(2)]),
@@ -245,7 +229,7 @@ fn slow_process_takes_one_input_at_a_time_and_sends_at_the_end_of_each_step() {
 fn paused_process_gets_its_inputs_late_and_may_use_a_stale_clock_reading() {
     let (mut stale, mut fresh) = (0, 0);
     for seed in 0..20 {
-        let mut plan = testing::with(&[(600, 400, Fault::Pause(r1()))]);
+        let mut plan = testing::with(&[(600, 400, Fault::on("pause", r1()))]);
         plan.seed = seed;
         let world = run_plan(plan);
         assert!(world.effects(Effect::Pause) > 5);

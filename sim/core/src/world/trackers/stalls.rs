@@ -10,7 +10,6 @@ use synod_adapter::kit::{batching::BATCHING, voters::VOTERS};
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::time::{Instant, Span};
 use synod_check::reason::FailureReason;
-use synod_scenario::fault::Fault;
 
 use crate::world::config::RunConfig;
 use crate::world::nemesis::ActiveFault;
@@ -69,7 +68,7 @@ impl StallTracker {
 
     pub(in crate::world) fn on_fault(&mut self, fault: &ActiveFault, now: Instant, replicas: u16) {
         // A campaign matters only if it changes the ballot.
-        if matches!(fault.fault, Fault::Before(..) | Fault::Campaign(_)) {
+        if fault.fault.when.is_some() || fault.fault.kind() == "campaign" {
             return;
         }
         let machines = fault

@@ -17,7 +17,7 @@ kinds! {
     "audit": ValueKind::ReplicasOr(&TABLE), action(&["crash-points"]) => {
         class: Some(FaultClass::PowerLoss),
         traits: &[Instantaneous, Storage],
-        start: |fault, host| host.apply(Operation::Audit(fault.get("syncs"))),
+        apply: |fault, host| host.apply(Operation::Audit(fault.get("syncs"))),
     }
 }
 

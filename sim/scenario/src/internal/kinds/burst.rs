@@ -18,7 +18,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous],
         describe: describe,
-        start: |fault, host| host.apply(Operation::Burst(burst_of(fault))),
+        apply: |fault, host| host.apply(Operation::Burst(burst_of(fault))),
         simpler: simpler,
     }
 }

@@ -22,7 +22,7 @@ kinds! {
             !subject.reads_wall_clock() || assumed.clocks.wall == Some(Span(0))
         },
         describe: describe_jump,
-        start: |fault, host| host.apply(Operation::JumpClock(fault.get("by"))),
+        apply: |fault, host| host.apply(Operation::JumpClock(fault.get("by"))),
     }
 
     /// Changes the rate of both the monotonic and the wall clock until the fault ends.
@@ -34,10 +34,11 @@ kinds! {
     /// ```
     "clock-drift": ValueKind::Table(&CLOCK_DRIFT), action(&["drift", "skew"]) => {
         class: Some(FaultClass::Clock),
+        drawn_first: Some("rate"),
         clock_demand: |fault| Some(ClockDemand::Drift(magnitude(fault.range("rate")))),
         is_ruled_out: |_, assumed| assumed.clocks.drift == Some(0),
         describe: describe_drift,
-        start: |fault, host| host.apply(Operation::DriftClocks(fault.get("rate"))),
+        apply: |fault, host| host.apply(Operation::DriftClocks(fault.get("rate"))),
     }
 }
 

@@ -21,7 +21,7 @@ kinds! {
         traits: &[Instantaneous],
         is_supported: |subject| !subject.declared_platform().feeds.is_empty(),
         lacks: lacks,
-        start: start,
+        apply: apply,
         simpler: simpler,
     }
 }
@@ -73,10 +73,9 @@ fn feeds_of(fault: &FaultSpec) -> impl Iterator<Item = Feed> + use<> {
 
 /// Returns the feeds that the `consume` actions of `plan` read, if the engine has them.
 pub fn consumed_feeds(plan: &crate::internal::plan::Plan) -> impl Iterator<Item = Feed> {
-    let faults = plan.faults().map(|fault| fault.without_trigger());
-    faults
+    plan.faults()
         .filter(|fault| fault.kind() == "consume")
-        .flat_map(|fault| feeds_of(&fault.spec()))
+        .flat_map(|fault| feeds_of(&fault.spec))
 }
 
 fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
@@ -84,7 +83,7 @@ fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     (!subject.declared_platform().feeds.iter().any(fits)).then_some("such a watch, log or queue")
 }
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let time = |key| fault.get::<Option<Span>>(key).filter(|span| span.0 > 0);
     let settings = ConsumerSettings {
         start: match fault.get("start") {

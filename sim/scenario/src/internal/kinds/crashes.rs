@@ -1,6 +1,7 @@
 //! Process kills and power losses.
 
 use super::*;
+use crate::fault_template::CrashPointForm;
 use crate::internal::fault::{CrashTiming, UnsyncedSurvival};
 use crate::value::Choice;
 
@@ -17,9 +18,10 @@ kinds! {
     "kill": ValueKind::ReplicasOr(&KILL), action(&["crash", "crsh", "stop", "sigkill"]) => {
         class: Some(FaultClass::Kill),
         traits: &[Storage, Restarts],
+        joint: Some(JOINT),
         check: check,
         lint: lint,
-        start: |fault, host| host.apply(Operation::Kill(fault.get("boundary"))),
+        apply: |fault, host| host.apply(Operation::Kill(fault.get("boundary"))),
         simpler: simpler,
     }
 
@@ -35,10 +37,11 @@ kinds! {
         action(&["power", "power-off", "powerloss"]) => {
         class: Some(FaultClass::PowerLoss),
         traits: &[Storage, Restarts],
+        joint: Some(JOINT),
         check: check,
         lint: lint,
         describe: |fault, whom, _| format!("{whom} (keep: {})", fault.get::<&str>("keep")),
-        start: |fault, host| {
+        apply: |fault, host| {
             host.apply(Operation::CutPower(fault.get("boundary"), fault.get("keep")));
         },
         simpler: simpler,
@@ -57,7 +60,7 @@ kinds! {
     "reboot": ValueKind::ReplicasOr(&REBOOT), action(&["bounce", "reset"]) => {
         class: Some(FaultClass::PowerLoss),
         traits: &[Instantaneous, Storage],
-        start: |fault, host| host.apply(Operation::Reboot(fault.get("keep"))),
+        apply: |fault, host| host.apply(Operation::Reboot(fault.get("keep"))),
     }
 }
 
@@ -84,6 +87,12 @@ const CRASH_POINT: &[Key] = keys! {
     "when": ValueKind::Table(&WHEN);
 };
 
+const JOINT: JointKeys = JointKeys {
+    name: "boundary",
+    keys: CRASH_POINT,
+    read: |keys| deserialize(keys).map(Options::CrashPoint),
+};
+
 static KILL: Table = Table::new("a key of `kill`", concat_keys![REPLICAS, CRASH_POINT]);
 
 const KEEP: &[Key] = keys! {
@@ -108,7 +117,7 @@ static REBOOT: Table = Table::new(
 );
 
 fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<'_>) {
-    let (boundary, _, when) = fault.crash_point();
+    let CrashPointForm { boundary, when, .. } = fault.crash_point();
     if when.is_some() && *boundary != Choice::default() {
         steps.report(
             steps.source.find(place.clone(), "when"),
@@ -117,19 +126,17 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
             "both keys set the point of the crash: remove one",
         );
     }
-    steps.check_trigger(when, place);
 }
 
 fn lint(fault: &FaultTemplate, lint: &mut FaultLint<'_>) {
-    let (boundary, deaths, when) = fault.crash_point();
+    let crash = fault.crash_point();
     let is_in_recovery = |it: &CrashTiming| matches!(it, CrashTiming::InRecovery { .. });
-    if deaths.max() > 1 && !boundary.0.iter().any(is_in_recovery) {
+    if crash.deaths.max() > 1 && !crash.boundary.0.iter().any(is_in_recovery) {
         lint.warn(
             "`recovery-crashes` counts crashes during recovery only",
             "add boundary = \"in-recovery\", or remove `recovery-crashes`",
         );
     }
-    lint.trigger(when);
 }
 
 fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {

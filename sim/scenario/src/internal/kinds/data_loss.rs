@@ -24,7 +24,7 @@ kinds! {
         class: Some(FaultClass::Corruption),
         traits: &[Instantaneous, Storage, DestroysData],
         describe: describe_sectors,
-        start: |fault, host| host.apply(Operation::Corrupt(sectors(fault))),
+        apply: |fault, host| host.apply(Operation::Corrupt(sectors(fault))),
     }
 
     /// Makes synced sectors unreadable until they are fully overwritten. Instantaneous.
@@ -39,7 +39,7 @@ kinds! {
         class: Some(FaultClass::Corruption),
         traits: &[Instantaneous, Storage, DestroysData],
         describe: describe_sectors,
-        start: |fault, host| host.apply(Operation::MakeUnreadable(sectors(fault))),
+        apply: |fault, host| host.apply(Operation::MakeUnreadable(sectors(fault))),
     }
 
     /// Sends one of the next synced writes to the wrong offset, so that the intended offset keeps
@@ -69,7 +69,7 @@ kinds! {
         // The fault takes effect at the file's next fsync, and the kit's durable blob syncs each
         // file only once.
         is_ruled_out: |subject, _| subject.files() == durable_blob::FILE_PREFIXES,
-        start: |_, host| host.apply(Operation::MisdirectWrite),
+        apply: |_, host| host.apply(Operation::MisdirectWrite),
     }
 
     /// Kills processes and erases their disks. They restart with an empty disk when the fault ends.
@@ -84,7 +84,7 @@ kinds! {
         action(&["lost-disk", "wipe", "new-disk", "disk-lost"]) => {
         class: Some(FaultClass::DiskLoss),
         traits: &[Storage, DestroysData, Restarts],
-        start: |_, host| host.apply(Operation::EraseDisk),
+        apply: |_, host| host.apply(Operation::EraseDisk),
     }
 
     /// Changes the state machine's data without a command, in a way that no client can see. The
@@ -101,7 +101,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous, DestroysData],
         is_supported: |subject| subject.detects_divergence(),
-        start: |_, host| host.apply(Operation::Diverge),
+        apply: |_, host| host.apply(Operation::Diverge),
     }
 
     /// Kills initial voters and formats their disks again under their old identity, as a careless
@@ -122,7 +122,7 @@ kinds! {
         lacks: |_, subject| {
             (!subject.refuses_reformatted_disks()).then_some("the detection of reformatted disks")
         },
-        start: |_, host| host.apply(Operation::Reformat),
+        apply: |_, host| host.apply(Operation::Reformat),
     }
 }
 
@@ -145,7 +145,7 @@ static SECTORS: Table = Table::new(
             /// Restricts the fault to files whose name starts with this prefix, or matches this pattern
             /// with `*` and `?`.
             ///
-            /// Default: every file
+            /// Default: `""` (every file)
             "files": ValueKind::FilePrefix;
 
             /// Whether to affect only the last written sectors of the last matching file in name

@@ -18,9 +18,10 @@ kinds! {
         action(&["fsync-failure", "sync-error"]) => {
         class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
+        unprinted_defaults: &["files"],
         lint: lint_rate,
         describe: describe_failure,
-        start: |fault, host| impair(fault, host, DiskImpairment::FailSyncs(fault.get("rate"))),
+        apply: |fault, host| impair(fault, host, DiskImpairment::FailSyncs(fault.get("rate"))),
         simpler: fewer_replicas_or_certain,
     }
 
@@ -37,9 +38,10 @@ kinds! {
     "write-failure": ValueKind::ReplicasOr(&IO_FAILURE), action(&["write-error"]) => {
         class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
+        unprinted_defaults: &["files"],
         lint: lint_rate,
         describe: describe_failure,
-        start: |fault, host| impair(fault, host, DiskImpairment::FailWrites(fault.get("rate"))),
+        apply: |fault, host| impair(fault, host, DiskImpairment::FailWrites(fault.get("rate"))),
         simpler: fewer_replicas_or_certain,
     }
 
@@ -58,9 +60,10 @@ kinds! {
     "read-failure": ValueKind::ReplicasOr(&IO_FAILURE), action(&["read-error"]) => {
         class: Some(FaultClass::DiskError),
         traits: &[Storage, DiskIo, MayHalt],
+        unprinted_defaults: &["files"],
         lint: lint_rate,
         describe: describe_failure,
-        start: |fault, host| impair(fault, host, DiskImpairment::FailReads(fault.get("rate"))),
+        apply: |fault, host| impair(fault, host, DiskImpairment::FailReads(fault.get("rate"))),
         simpler: fewer_replicas_or_certain,
     }
 
@@ -79,7 +82,7 @@ kinds! {
         action(&["full-disk", "no-space", "enospc"]) => {
         class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
-        start: |fault, host| impair(fault, host, DiskImpairment::Full),
+        apply: |fault, host| impair(fault, host, DiskImpairment::Full),
     }
 
     /// Adds latency to every disk operation.
@@ -92,9 +95,10 @@ kinds! {
     "slow-disk": ValueKind::ReplicasOr(&SLOW_DISK), action(&["disk-slow"]) => {
         class: Some(FaultClass::Pause),
         traits: &[Storage, DiskIo],
+        unprinted_defaults: &["files"],
         lint: lint_delay,
         describe: |fault, whom, clocks| describe_delay(fault, whom, clocks) + &files(fault),
-        start: |fault, host| impair(fault, host, DiskImpairment::Slow(fault.get("by"))),
+        apply: |fault, host| impair(fault, host, DiskImpairment::Slow(fault.get("by"))),
     }
 
     /// Blocks all disk operations until the fault ends.
@@ -108,8 +112,9 @@ kinds! {
     "disk-stall": ValueKind::ReplicasOr(&DISK_STALL), action(&["stall", "hang", "disk-hang"]) => {
         class: Some(FaultClass::Pause),
         traits: &[Storage, DiskIo],
+        unprinted_defaults: &["files"],
         describe: |fault, whom, _| whom.to_owned() + &files(fault),
-        start: |fault, host| impair(fault, host, DiskImpairment::Stall),
+        apply: |fault, host| impair(fault, host, DiskImpairment::Stall),
     }
 
     /// Lets writes that are in flight at a kill land later, as with asynchronous I/O or a network
@@ -134,7 +139,7 @@ kinds! {
         traits: &[Storage, DiskIo],
         lint: lint_delay,
         describe: |fault, whom, _| format!("{whom} by up to {}", fault.get::<Span>("by")),
-        start: |fault, host| impair(fault, host, DiskImpairment::LateWrites(fault.get("by"))),
+        apply: |fault, host| impair(fault, host, DiskImpairment::LateWrites(fault.get("by"))),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The key `cluster.learners`.
 
 use super::*;
-use crate::internal::fault::{Reconfiguration, ReplicaTarget};
+use crate::internal::fault::ReplicaTarget;
 use crate::select::ReplicaSelection;
 
 kinds! {
@@ -12,7 +12,7 @@ kinds! {
         traits: &[Instantaneous, Operator, Membership],
         conflict: conflict,
         lacks: operator::lacks_for_change,
-        start: start,
+        apply: apply,
     }
 }
 
@@ -36,11 +36,11 @@ fn conflict(fault: &FaultTemplate, context: &StepContext<'_>) -> Option<Conflict
     Some((title, "set `voters` to the other replicas"))
 }
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     if let ReplicaTarget::Nodes(learners) = fault.get("learners") {
         for node in learners {
             host.count(node, format_args!("the operator adds it as a learner"));
         }
     }
-    host.apply(Operation::Reconfigure(Reconfiguration::of(fault)));
+    host.apply(Operation::Reconfigure(change_of(fault)));
 }

@@ -9,7 +9,7 @@ kinds! {
         written_in: "cluster",
         traits: &[Instantaneous, Operator, RaisesVersion],
         is_supported: |subject| subject.versions().count() > 1,
-        start: |_, host| host.apply(Operation::RaiseToInstalledVersion),
+        apply: |_, host| host.apply(Operation::RaiseToInstalledVersion),
     }
 }
 

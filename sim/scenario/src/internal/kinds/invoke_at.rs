@@ -15,7 +15,7 @@ kinds! {
         check: check,
         conflict: conflict,
         lacks: lacks,
-        start: start,
+        apply: apply,
     }
 }
 
@@ -108,7 +108,7 @@ fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     request.is_none().then_some(name)
 }
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let staleness = fault
         .get::<Option<_>>("staleness")
         .unwrap_or(DEFAULT_STALENESS);

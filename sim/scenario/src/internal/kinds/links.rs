@@ -15,7 +15,7 @@ kinds! {
     "clog": ValueKind::Table(&CLOG), action(&["block"]) => {
         class: Some(FaultClass::Network),
         traits: &[Network],
-        start: |fault, host| impair(fault, host, LinkFault::Clog),
+        apply: |fault, host| impair(fault, host, LinkFault::Clog),
     }
 
     /// Adds latency to all messages on links between replicas.
@@ -30,7 +30,7 @@ kinds! {
         traits: &[Network],
         lint: lint_delay,
         describe: describe_delay,
-        start: |fault, host| impair(fault, host, LinkFault::Slow(fault.get("by"))),
+        apply: |fault, host| impair(fault, host, LinkFault::Slow(fault.get("by"))),
     }
 }
 

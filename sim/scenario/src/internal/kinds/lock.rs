@@ -20,7 +20,7 @@ kinds! {
         is_supported: has_locks,
         lacks: |_, subject| (!has_locks(subject)).then_some("locks"),
         describe: |fault, _, _| fault.phrase::<Time>("for", "ttl"),
-        start: |fault, host| host.apply(Operation::Lock(fault.get("ttl"))),
+        apply: |fault, host| host.apply(Operation::Lock(fault.get("ttl"))),
     }
 }
 

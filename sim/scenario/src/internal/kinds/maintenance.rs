@@ -21,7 +21,7 @@ kinds! {
             Some(command) => format!("{whom} (`{command}`)"),
             None => whom.to_owned(),
         },
-        start: |fault, host| host.apply(Operation::Maintenance(fault.get("command"))),
+        apply: |fault, host| host.apply(Operation::Maintenance(fault.get("command"))),
     }
 }
 

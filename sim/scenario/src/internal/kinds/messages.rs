@@ -23,7 +23,7 @@ kinds! {
         traits: &[Network],
         lint: lint_rate,
         describe: describe_with_rate,
-        start: |fault, host| filter(fault, host, MessageFault::Lose(fault.get("rate"))),
+        apply: |fault, host| filter(fault, host, MessageFault::Lose(fault.get("rate"))),
         simpler: fewer_replicas_or_certain,
     }
 
@@ -41,7 +41,7 @@ kinds! {
         // Links that are stronger than datagrams discard duplicates.
         is_ruled_out: |_, assumed| assumed.links > Links::Datagrams,
         describe: describe_with_rate,
-        start: |fault, host| {
+        apply: |fault, host| {
             let (ppm, later) = (fault.get("rate"), fault.get("later"));
             filter(fault, host, MessageFault::Duplicate { ppm, later });
         },
@@ -59,7 +59,7 @@ kinds! {
         traits: &[Network],
         lint: lint_rate,
         describe: describe_with_rate,
-        start: |fault, host| filter(fault, host, MessageFault::Corrupt(fault.get("rate"))),
+        apply: |fault, host| filter(fault, host, MessageFault::Corrupt(fault.get("rate"))),
     }
 
     /// Delays matching messages between replicas.
@@ -76,7 +76,7 @@ kinds! {
         traits: &[Network],
         lint: lint_delay,
         describe: |fault, links, _| selection(fault, links) + &fault.phrase::<Time>("by", "by"),
-        start: |fault, host| filter(fault, host, MessageFault::Delay(fault.get("by"))),
+        apply: |fault, host| filter(fault, host, MessageFault::Delay(fault.get("by"))),
     }
 
     /// Delays each matching message between replicas by its own random time, which reorders them.
@@ -98,7 +98,7 @@ kinds! {
         describe: |fault, links, clocks| {
             describe_with_rate(fault, links, clocks) + &fault.phrase::<Time>("by up to", "by")
         },
-        start: |fault, host| {
+        apply: |fault, host| {
             host.apply(Operation::Jitter(filter_of(fault), fault.get("rate"), fault.get("by")));
         },
         simpler: fewer_replicas_or_certain,
@@ -119,7 +119,7 @@ kinds! {
         class: Some(FaultClass::Network),
         traits: &[Network],
         describe: |fault, links, _| selection(fault, links) + " until " + fault.get("until"),
-        start: |fault, host| filter(fault, host, MessageFault::HoldBack(fault.get("until"))),
+        apply: |fault, host| filter(fault, host, MessageFault::HoldBack(fault.get("until"))),
     }
 }
 

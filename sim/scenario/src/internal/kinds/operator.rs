@@ -4,6 +4,8 @@ use super::*;
 use crate::constants::VERSION_MAX;
 use crate::internal::fault::{Reconfiguration, ReplicaTarget};
 use crate::select::ReplicaSelection;
+use crate::units::Count;
+use crate::value::Ranged;
 
 kinds! {
     /// Tells replicas to start an election at once, even if there is a healthy leader.
@@ -22,7 +24,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous],
         is_supported: |subject| subject.campaigns_when_asked(),
-        start: |_, host| host.apply(Operation::Campaign),
+        apply: |_, host| host.apply(Operation::Campaign),
     }
 
     /// Tells replicas to take an extra snapshot. Instantaneous.
@@ -39,7 +41,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous],
         is_supported: |subject| subject.snapshots_when_asked(),
-        start: |_, host| host.apply(Operation::Snapshot),
+        apply: |_, host| host.apply(Operation::Snapshot),
     }
 
     /// Makes the operator change the members of the cluster. Instantaneous.
@@ -65,9 +67,10 @@ kinds! {
         action(&["membership", "add-member", "remove-member"]) => {
         class: None,
         traits: &[Instantaneous, Operator, Membership],
+        unprinted_defaults: &["force", "shut-down"],
         check: check_change,
         lacks: lacks_for_change,
-        start: |fault, host| host.apply(Operation::Reconfigure(Reconfiguration::of(fault))),
+        apply: |fault, host| host.apply(Operation::Reconfigure(change_of(fault))),
         simpler: simpler_changes,
         restrict: restrict_change,
     }
@@ -87,7 +90,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous, Operator, Membership],
         lacks: lacks_for_change,
-        start: |_, host| host.apply(Operation::Replace),
+        apply: |_, host| host.apply(Operation::Replace),
     }
 
     /// Restarts replicas with the newest version of the software. Instantaneous.
@@ -112,7 +115,7 @@ kinds! {
             }
         },
         lacks: lacks_versions,
-        start: |_, host| host.apply(Operation::Upgrade),
+        apply: |_, host| host.apply(Operation::Upgrade),
     }
 
     /// Restarts initial voters with the software of the current cluster version. Instantaneous.
@@ -130,7 +133,7 @@ kinds! {
         class: Some(FaultClass::Rollback),
         traits: &[Instantaneous, Operator, Storage],
         lacks: lacks_versions,
-        start: |_, host| host.apply(Operation::RollBack),
+        apply: |_, host| host.apply(Operation::RollBack),
     }
 
     /// Makes the operator raise the cluster version to the given value. Instantaneous.
@@ -146,6 +149,11 @@ kinds! {
     "raise-version": COUNT, action(&["finalize", "cluster-version"]) => {
         class: None,
         traits: &[Instantaneous, Operator],
+        joint: Some(JointKeys {
+            name: "version",
+            keys: &[],
+            read: |value| Ok(Options::from(&deserialize::<Ranged<Count>>(value)?)),
+        }),
         check: |fault, place, steps| {
             let version = fault.range("version");
             if version.min() < 1 || version.max() > VERSION_MAX {
@@ -154,7 +162,7 @@ kinds! {
             }
         },
         describe: |fault, _, _| format!(" to {}", fault.get::<u32>("version")),
-        start: |fault, host| host.apply(Operation::RaiseVersion(fault.get("version"))),
+        apply: |fault, host| host.apply(Operation::RaiseVersion(fault.get("version"))),
     }
 
     /// Asks the leader to hand the leadership to the selected replica. Instantaneous.
@@ -180,7 +188,7 @@ kinds! {
         },
         is_supported: |subject| subject.transfers_leadership(),
         describe: |_, whom, _| format!(" to{whom}"),
-        start: |_, host| host.apply(Operation::Transfer),
+        apply: |_, host| host.apply(Operation::Transfer),
     }
 }
 
@@ -221,6 +229,17 @@ const RECONFIGURE_KEYS: &[Key] = keys! {
 };
 
 const SELECTORS: [&str; 4] = ["voters", "learners", "add", "remove"];
+
+pub(crate) fn change_of(fault: &FaultSpec) -> Reconfiguration {
+    Reconfiguration {
+        voters: fault.get("voters"),
+        learners: fault.get("learners"),
+        add: fault.get("add"),
+        remove: fault.get("remove"),
+        force: fault.get("force"),
+        shut_down: fault.get("shut-down"),
+    }
+}
 
 /// Checks that a `reconfigure` changes something, and gives each named replica one role.
 fn check_change(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<'_>) {

@@ -1,12 +1,11 @@
 //! Network partitions.
 
 use super::*;
-use crate::fault_form::{ClientAssignment, PartitionForm};
 use crate::fault_spec::{fewer, fewer_of};
 use crate::internal::fault::{Partition, PartitionShape, Side};
-use crate::internal::{split_direction, with_direction};
 use crate::keys::SHAPES;
 use crate::lint::faults::is_same_replica;
+use crate::partition_form::{ClientAssignment, PartitionForm};
 use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
 use crate::value::name;
 
@@ -25,13 +24,18 @@ kinds! {
     "partition": ValueKind::WordsOr(SHAPES, &PARTITION), action(&["cut", "split", "isolate"]) => {
         class: Some(FaultClass::Network),
         traits: &[Network],
+        joint: Some(JointKeys {
+            name: "partition",
+            keys: PARTITION_KEYS,
+            read: |keys| deserialize(keys).map(Options::Partition),
+        }),
         check: |fault, place, steps| steps.check_partition(fault.partition(), place),
         lint: |fault, lint| {
             lint.shapes(fault.partition());
             lint.parted_clients(fault.partition());
             lint.overlapping_sides(fault.partition());
         },
-        start: |fault, host| host.apply(Operation::Cut(fault.get("partition"))),
+        apply: |fault, host| host.apply(Operation::Cut(fault.get("partition"))),
         simpler: simpler,
         restrict: restrict,
     }
@@ -319,8 +323,8 @@ impl FaultLint<'_> {
 fn is_single_role(select: &ReplicaSelection) -> bool {
     matches!(
         select,
-        ReplicaSelection::Leader | ReplicaSelection::Follower
-    ) || *select == crate::internal::TRIGGERED_SELECTION
+        ReplicaSelection::Leader | ReplicaSelection::Follower | ReplicaSelection::Triggered
+    )
 }
 
 /// Returns whether one side of `form` consists of a selector that passes `test`.
@@ -337,12 +341,9 @@ fn shapes(form: &PartitionForm) -> &[PartitionShape] {
 fn simpler(fault: &FaultSpec) -> Vec<FaultSpec> {
     let with = |partition| fault.with("partition", &partition);
     match fault.get("partition") {
-        Partition::Groups(stored) => {
-            let (sides, is_one_way) = split_direction(&stored);
-            let smaller = smaller_sides(sides).into_iter();
-            smaller
-                .map(|it| with(with_direction(it, is_one_way)))
-                .collect()
+        Partition::Groups { sides, is_one_way } => {
+            let groups = |sides| with(Partition::Groups { sides, is_one_way });
+            smaller_sides(&sides).into_iter().map(groups).collect()
         }
         Partition::Cut {
             cut,
@@ -391,16 +392,12 @@ fn smaller_sides(sides: &[Side]) -> Vec<Vec<Side>> {
 fn restrict(fault: &mut FaultSpec, renumber: &Renumber<'_>) -> bool {
     let mut partition = fault.get("partition");
     let cuts_links = match &mut partition {
-        Partition::Groups(stored) => {
-            let (sides, is_one_way) = split_direction(stored);
-            let mut sides = sides.to_vec();
-            for side in &mut sides {
+        Partition::Groups { sides, .. } => {
+            for side in &mut *sides {
                 side.replicas.retain_mut(|who| who.restrict(renumber));
             }
             sides.retain(|side| !side.replicas.is_empty() || !side.clients.is_empty());
-            let count = sides.len();
-            partition = with_direction(sides, is_one_way);
-            count > 1
+            sides.len() > 1
         }
         Partition::Cut { cut, order, .. } => {
             *order = renumber(order);

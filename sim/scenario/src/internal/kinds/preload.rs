@@ -16,7 +16,7 @@ kinds! {
     "preload": ValueKind::Table(&TABLE), action(&["populate"]) => {
         class: None,
         traits: &[Instantaneous],
-        start: start,
+        apply: apply,
     }
 }
 
@@ -39,7 +39,7 @@ static TABLE: Table = Table::new(
     ],
 );
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let bytes = fault.get::<Option<u32>>("value-size").unwrap_or(0);
     let cold_keys = fault.get::<Option<u32>>("cold-keys");
     host.apply(cold_keys.map_or(Operation::Preload, |keys| {

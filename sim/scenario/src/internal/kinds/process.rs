@@ -14,13 +14,14 @@ kinds! {
     /// ```
     "pause": ValueKind::ReplicasOr(&PAUSE), action(&["freeze", "suspend", "sigstop"]) => {
         class: Some(FaultClass::Pause),
+        unprinted_defaults: &["suspended"],
         clock_demand: |fault| fault.may_be("suspended", &true).then_some(ClockDemand::Stop),
         describe: |fault, whom, clocks| match (fault.get("suspended"), clocks.drift) {
             (false, _) => whom.to_owned(),
             (true, Some(_)) => format!("{whom} (the drift bound keeps its clocks running)"),
             (true, None) => format!("{whom} with its clocks"),
         },
-        start: |fault, host| host.apply(Operation::Pause { stops_clocks: fault.get("suspended") }),
+        apply: |fault, host| host.apply(Operation::Pause { stops_clocks: fault.get("suspended") }),
     }
 
     /// Makes each input take time to handle, so that outputs are late and further inputs queue.
@@ -34,7 +35,7 @@ kinds! {
         class: Some(FaultClass::Pause),
         lint: lint_delay,
         describe: describe_delay,
-        start: |fault, host| host.apply(Operation::SlowCpu(fault.get("by"))),
+        apply: |fault, host| host.apply(Operation::SlowCpu(fault.get("by"))),
     }
 }
 

@@ -18,7 +18,7 @@ kinds! {
     "quiesce": ValueKind::Table(&TABLE), action(&["stop-workload"]) => {
         class: None,
         traits: &[Instantaneous],
-        start: |fault, host| host.apply(if fault.get("reads") { Operation::QuiesceWrites } else { Operation::Quiesce }),
+        apply: |fault, host| host.apply(if fault.get("reads") { Operation::QuiesceWrites } else { Operation::Quiesce }),
     }
 }
 

@@ -16,7 +16,7 @@ kinds! {
     "small-disk": ValueKind::Table(&TABLE), action(&["shrink-disk", "disk-quota"]) => {
         class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
-        start: start,
+        apply: apply,
     }
 
     /// Reduces the free space of disks to a share of the space in use.
@@ -32,7 +32,7 @@ kinds! {
     "tight-disk": ValueKind::Table(&TIGHT), action(&["nearly-full"]) => {
         class: Some(FaultClass::DiskFull),
         traits: &[Storage, DiskIo, MayHalt],
-        start: |fault, host| host.apply(Operation::LimitDiskRoom(fault.get("room"))),
+        apply: |fault, host| host.apply(Operation::LimitDiskRoom(fault.get("room"))),
     }
 }
 
@@ -60,7 +60,7 @@ static TABLE: Table = Table::new(
     ],
 );
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let bytes = fault.get::<i64>("by").unsigned_abs();
     for node in host.targets().into_iter().filter(|_| bytes > 0) {
         host.count(node, format_args!("other files take {bytes} bytes"));

@@ -30,7 +30,7 @@ kinds! {
         lint: lint_rate,
         check: check,
         lacks: lacks,
-        start: start,
+        apply: apply,
         simpler: fewer_replicas_or_certain,
     }
 }
@@ -78,7 +78,7 @@ fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
         .then_some("the detection of old copies of a disk")
 }
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost) {
     let mut rate: u32 = fault.get("rate");
     if fault.get("detectable") {
         // The shrinker lowers every rate.

@@ -19,7 +19,7 @@ kinds! {
         traits: &[Instantaneous],
         is_supported: |subject| !subject.declared_platform().lacks_store,
         describe: describe,
-        start: |fault, host| start(fault, host, Traffic::Reads),
+        apply: |fault, host| apply(fault, host, Traffic::Reads),
         simpler: simpler,
     }
 
@@ -37,7 +37,7 @@ kinds! {
         class: None,
         traits: &[Instantaneous],
         describe: describe,
-        start: |fault, host| start(fault, host, Traffic::Writes(fault.get::<Option<_>>("value-size").unwrap_or(0))),
+        apply: |fault, host| apply(fault, host, Traffic::Writes(fault.get::<Option<_>>("value-size").unwrap_or(0))),
         simpler: simpler,
     }
 }
@@ -58,6 +58,6 @@ static WRITES: Table = Table::new(
     ],
 );
 
-fn start(fault: &FaultSpec, host: &mut dyn FaultHost, traffic: Traffic) {
+fn apply(fault: &FaultSpec, host: &mut dyn FaultHost, traffic: Traffic) {
     host.apply(Operation::Traffic(burst_of(fault), traffic));
 }

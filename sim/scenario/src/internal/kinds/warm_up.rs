@@ -10,7 +10,7 @@ kinds! {
         class: None,
         written_in: "cluster",
         traits: &[Instantaneous, AwaitsService],
-        start: |_, host| host.count(Node(0), format_args!("the times of the scenario count from now")),
+        apply: |_, host| host.count(Node(0), format_args!("the times of the scenario count from now")),
     }
 }
 

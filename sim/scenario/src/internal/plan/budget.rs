@@ -14,9 +14,9 @@ use synod_adapter::ids::Node;
 
 use crate::internal::fault::FaultBudget;
 use crate::internal::form::Core;
+use crate::internal::kinds::Trait;
 use crate::internal::model::Scenario;
 use crate::internal::plan::rng::{PlanKey, PlanRng};
-use crate::select::ReplicaSelection;
 
 /// The replicas that may lose data, and the replicas that are healed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,7 +34,7 @@ impl Budget {
     /// With [`FaultBudget::None`] or a changing membership, every replica is a victim. Otherwise the
     /// victims are drawn first, from their own stream, and the core is drawn from the other replicas.
     #[must_use]
-    pub fn draw(
+    pub(crate) fn of(
         scenario: &Scenario,
         replicas: u8,
         allowed: FaultBudget,
@@ -58,8 +58,10 @@ impl Budget {
                 core,
             };
         }
-        let named = named_victims(scenario);
-        let corrupts = scenario.faults().any(|fault| fault.destroys_data());
+        let named = scenario.named_victims();
+        let corrupts = scenario
+            .faults()
+            .any(|fault| fault.has(Trait::DestroysData));
         let victim_count = if corrupts {
             nodes
                 .len()
@@ -97,21 +99,6 @@ impl Budget {
     }
 }
 
-/// Returns the replicas that the scenario's corruption and disk loss faults name explicitly.
-fn named_victims(scenario: &Scenario) -> Vec<Node> {
-    let mut named = Vec::new();
-    for fault in scenario.faults().filter(|fault| fault.destroys_data()) {
-        fault.for_each_selection(&mut |select| {
-            if let ReplicaSelection::Nodes(nodes) = select {
-                named.extend(nodes.iter().copied());
-            }
-        });
-    }
-    named.sort_unstable();
-    named.dedup();
-    named
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -131,7 +118,7 @@ mod tests {
 
     #[test]
     fn without_corruption_faults_there_are_no_victims() {
-        let budget = Budget::draw(
+        let budget = Budget::of(
             &scenario("5", "\"majority\"", "kill = 1"),
             5,
             FaultBudget::Survivable,
@@ -144,7 +131,7 @@ mod tests {
     #[test]
     fn without_a_budget_every_replica_is_a_victim() {
         let text = scenario("3", "\"majority\"", "bit-rot = 1");
-        let budget = Budget::draw(&text, 3, FaultBudget::None, &mut PlanRng::new(1));
+        let budget = Budget::of(&text, 3, FaultBudget::None, &mut PlanRng::new(1));
         assert_eq!((budget.victims.len(), budget.core.len()), (3, 2));
     }
 
@@ -152,7 +139,7 @@ mod tests {
     fn a_named_victim_is_never_in_the_core() {
         let scenario = scenario("3", "\"majority\"", "bit-rot = \"r2\"");
         for seed in 0..50 {
-            let budget = Budget::draw(
+            let budget = Budget::of(
                 &scenario,
                 3,
                 FaultBudget::Survivable,
@@ -167,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_larger_core_leaves_fewer_victims() {
-        let budget = Budget::draw(
+        let budget = Budget::of(
             &scenario("5", "4", "bit-rot = 1"),
             5,
             FaultBudget::Survivable,
@@ -188,7 +175,7 @@ mod tests {
                 "\"majority\"",
                 &format!("bit-rot = {count}"),
             );
-            let budget = Budget::draw(&scenario, replicas, FaultBudget::Survivable, &mut PlanRng::new(seed));
+            let budget = Budget::of(&scenario, replicas, FaultBudget::Survivable, &mut PlanRng::new(seed));
             prop_assert!(budget.victims.len() <= usize::from(replicas - 1) / 2);
             prop_assert!(budget.core.len() > usize::from(replicas) / 2);
             let intact = |node: &Node| !budget.victims.contains(node) && node.0 < replicas;

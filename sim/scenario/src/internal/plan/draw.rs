@@ -1,6 +1,8 @@
 //! Expands a scenario and a seed into a plan: resolves every range and pick, and fills in the
 //! defaults of omitted keys.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
@@ -23,8 +25,8 @@ use crate::internal::plan::faults::{Targets, draw_version};
 use crate::internal::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::internal::plan::{
     Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedConfiguration,
-    ExpectedOutcome, Heal, HealScope, Network, OperationMix, Plan, RunLimits, Step, TimedFault,
-    Verb, When, Workload, timeline,
+    ExpectedOutcome, Heal, HealScope, Network, OperationMix, Plan, Route, RunLimits, Step,
+    TimedFault, Verb, When, Workload, timeline,
 };
 use crate::reads;
 use crate::step_form::HealScopeForm;
@@ -38,7 +40,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
 }
 
 /// As [`draw`], without the faults of the nemesis and of conditions, which take most of the time.
-#[doc(hidden)]
+
 #[must_use]
 pub fn draw_without_random_faults(scenario: &Scenario, seed: u64) -> Plan {
     draw_with_nemesis_entries(scenario, seed, RandomFaults::Omitted).0
@@ -63,10 +65,8 @@ fn draw_with_nemesis_entries(
     seed: u64,
     faults: RandomFaults,
 ) -> (Plan, Vec<(FaultNumber, usize)>) {
-    let situation = scenario
-        .is_adaptive()
-        .then(|| adaptive::situation(scenario, seed));
-    let scenario = situation.as_ref().unwrap_or(scenario);
+    let variant = scenario.adaptive.then(|| adaptive::variant(scenario, seed));
+    let scenario = variant.as_ref().unwrap_or(scenario);
     let dice = &mut PlanRng::new(seed).with_swarm(scenario.swarm);
     let replicas = u8::try_from(
         dice.stream(PlanKey::Replicas, 0)
@@ -74,7 +74,7 @@ fn draw_with_nemesis_entries(
     )
     .expect("a checked scenario has at most 9 replicas");
     let allowed = draw_choice(&scenario.budget, PlanKey::Budget, dice);
-    let budget = Budget::draw(scenario, replicas, allowed, dice);
+    let budget = Budget::of(scenario, replicas, allowed, dice);
     let nodes: Vec<Node> = (0..replicas).map(Node).collect();
     let (mut heal, mut end) = phases(scenario, budget.core.clone(), dice);
     let workload = workload(scenario, heal.at, dice);
@@ -94,10 +94,18 @@ fn draw_with_nemesis_entries(
                 &targets,
                 heal.at,
                 scenario.nemesis_number_base(),
-                &mut PlanRng::new(seed).with_swarm(scenario.swarm && situation.is_none()),
+                &mut PlanRng::new(seed).with_swarm(scenario.swarm && variant.is_none()),
             )
         });
     let (mut nemesis, entries) = random.unwrap_or_default();
+    let die = &mut dice.stream(PlanKey::StepFault, FaultNumber::NONE.0.into());
+    let setup = scenario
+        .setup
+        .iter()
+        .filter_map(|fault| targets.draw_fault(fault, die));
+    let setup = setup
+        .filter(|fault| !fault.spec.is_switched_off())
+        .collect();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
     if faults == RandomFaults::Drawn {
         let delay =
@@ -106,14 +114,12 @@ fn draw_with_nemesis_entries(
         end.time += delay;
     }
     nemesis.sort_by_key(|timed| timed.at);
-    let (mut knobs, network, disk) = (
+    let (knobs, network, disk) = (
         engine_settings(scenario, dice),
         network(scenario, dice),
         disk(scenario, dice),
     );
-    knobs
-        .own
-        .extend(crate::knobs::draw(scenario, seed, replicas));
+
     heal.first_answer_within = draw_span(
         &scenario.heal.first_answer_within,
         PlanKey::FirstAnswerWithin,
@@ -132,10 +138,12 @@ fn draw_with_nemesis_entries(
         seed,
         strategy: draw_choice(&scenario.strategy, PlanKey::Strategy, dice),
         cluster: cluster(scenario, replicas, knobs, dice),
+        knobs: crate::knobs::draw(&scenario.knobs, seed, replicas),
         network,
         disk,
         clocks: clocks(scenario, replicas, dice),
         workload,
+        setup,
         script,
         nemesis,
         budget: allowed,
@@ -303,19 +311,20 @@ pub(crate) fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> Engine
             heartbeat + Span::from_millis(10),
             dice,
         ),
-        own: (0..)
-            .zip(
-                scenario
-                    .own
-                    .iter()
-                    .filter(|(name, _)| !crate::knobs::is_knob_option(name)),
-            )
-            .filter(|(_, (name, _))| *name != adaptive::MARK)
-            .map(|(nth, (name, choice))| {
-                (name.clone(), dice.stream(PlanKey::Own, nth).choice(choice))
-            })
-            .collect(),
+        own: options(scenario, dice),
     }
+}
+
+/// Draws the options of `[subject]`. Each has the stream of its position in name order.
+fn options(scenario: &Scenario, dice: &mut PlanRng) -> BTreeMap<String, String> {
+    let mut drawn = BTreeMap::new();
+    for (position, (name, choice)) in scenario.own.iter().enumerate() {
+        // In an adaptive scenario, the key `name` of that section takes a position too.
+        let position = position + usize::from(scenario.adaptive && name.as_str() > "name");
+        let value = dice.stream(PlanKey::Own, position).choice(choice);
+        drawn.insert(name.clone(), value);
+    }
+    drawn
 }
 
 /// Draws the network settings. By default there are no background faults.
@@ -431,7 +440,7 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut PlanRng) -> Workload 
             dice.stream(PlanKey::Rate, 0).unsigned(rate.get_ref()),
         ),
         (None, None) => think_time(
-            if scenario.is_adaptive() {
+            if scenario.adaptive {
                 heal.0
             } else {
                 heal.0 / 2
@@ -574,11 +583,10 @@ fn checks(scenario: &Scenario, dice: &mut PlanRng) -> Checks {
     } else {
         0
     };
+    let names = |list: &Maybe<Vec<String>>| list.clone().map_or_else(Vec::new, Spanned::into_inner);
     Checks {
-        milestones: form
-            .milestones
-            .as_ref()
-            .map_or_else(Vec::new, |milestones| milestones.get_ref().clone()),
+        milestones: names(&form.milestones),
+        sometimes: names(&form.sometimes),
         expect_failure,
         at_least_ppm: draw_u32(&form.at_least, PlanKey::AtLeast, default_share, dice),
     }
@@ -606,12 +614,10 @@ fn steps(
         let mut die = dice.stream(PlanKey::StepFault, ordinal);
         let verb = match &step.verb {
             ScenarioVerb::Fault(fault) => {
-                let Some(fault) = targets.draw(fault, &mut die) else {
+                let Some(fault) = targets.draw_fault(fault, &mut die) else {
                     continue;
                 };
-                if fault.definition().prepares_run() && fault.spec().is_switched_off() {
-                    continue;
-                }
+
                 if let (ScenarioWhen::Apart(_), When::At(at), Some(hold)) = (&step.when, when, hold)
                 {
                     timed.push(TimedFault {
@@ -633,15 +639,22 @@ fn steps(
                 HealScopeForm::Network => HealScope::Network,
                 HealScopeForm::Disk => HealScope::Disk,
             }),
-            ScenarioVerb::Restart(select) => Verb::Restart(targets.resolve_without_draw(select)),
-            ScenarioVerb::Resume(select) => Verb::Resume(targets.resolve_without_draw(select)),
+            ScenarioVerb::Restart(select) => Verb::Restart(targets.resolve_fixed(select)),
+            ScenarioVerb::Resume(select) => Verb::Resume(targets.resolve_fixed(select)),
             ScenarioVerb::Invoke(invoke) => {
                 let expect = invoke.expect.iter().map(expected).collect();
+                let route = invoke.route.as_ref();
+                let route = route.and_then(|route| targets.draw_fault(route, &mut die));
                 Verb::Invoke {
                     client: invoke.client,
                     call: invoke.call.clone(),
                     expect,
                     background: invoke.background,
+                    route: route.map(|fault| Route {
+                        number,
+                        fault,
+                        hold,
+                    }),
                 }
             }
             ScenarioVerb::Expect(Expect {
@@ -690,7 +703,7 @@ fn expectation(
     targets: &Targets<'_>,
     die: &mut PlanStream<'_>,
 ) -> Expectation {
-    let known = |select| targets.resolve_without_draw(select);
+    let known = |select| targets.resolve_fixed(select);
     match condition {
         Condition::Operations(count) => Expectation::Operations(die.unsigned(count)),
         Condition::Lag(node, slots) => Expectation::Lag {

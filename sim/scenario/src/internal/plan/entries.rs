@@ -34,20 +34,13 @@ impl EntryDraw {
 /// random fault and the index of its entry.
 pub(super) fn draws(scenario: &Scenario, nemesis: &[(FaultNumber, usize)]) -> Vec<EntryDraw> {
     let mut recoveries = (0..).map_while(EntryDraw::recovery_number);
-    // A step of the file may become several with the same number. `[cluster]` adds unnumbered ones.
-    let written = scenario
-        .steps
-        .chunk_by(|step, next| step.number == next.number);
-    let written = written
-        .map(|steps| &steps[0])
-        .filter(|step| step.number != FaultNumber::NONE);
-    let steps = (1..).zip(written).filter_map(|(position, step)| {
+
+    let steps = (1..).zip(&scenario.steps).filter_map(|(position, step)| {
         let (verb, number) = match &step.verb {
-            Verb::Fault(fault) => (fault.verb(), step.number),
             Verb::Heal(_) => ("heal", recoveries.next()?),
             Verb::Restart(_) => ("restart", recoveries.next()?),
             Verb::Resume(_) => ("resume", recoveries.next()?),
-            Verb::Invoke(_) | Verb::Expect(_) | Verb::Sleep(_) => return None,
+            other => (other.fault()?.name(), step.number),
         };
         Some(EntryDraw {
             number,
@@ -57,7 +50,7 @@ pub(super) fn draws(scenario: &Scenario, nemesis: &[(FaultNumber, usize)]) -> Ve
     let random = scenario.nemesis.iter().flat_map(|entries| {
         nemesis.iter().map(|(number, index)| EntryDraw {
             number: *number,
-            entry: FaultEntry::nemesis(entries.faults[*index].fault.verb(), index + 1),
+            entry: FaultEntry::nemesis(entries.faults[*index].fault.name(), index + 1),
         })
     });
     steps.chain(random).collect()

@@ -7,17 +7,13 @@
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
-use crate::fault_form::{ClientAssignment, ClientShare, PartitionForm, WhenForm};
 use crate::fault_spec::{FaultSpec, Value};
-use crate::fault_template::Options;
-use crate::internal::fault::{
-    CrashTiming, DiskTriggerOp, Fault, Partition, PartitionShape, ReplicaTarget, Side, Trigger,
-};
+use crate::fault_template::{CrashPointForm, FaultTemplate, Options};
+use crate::internal::fault::{CrashTiming, Fault, Partition, PartitionShape, ReplicaTarget, Side};
 use crate::internal::kinds::Trait;
 use crate::internal::plan::rng::PlanStream;
-use crate::internal::{TRIGGERED, TRIGGERED_SELECTION, is_triggered, with_direction};
+use crate::partition_form::{ClientAssignment, ClientShare, PartitionForm};
 use crate::select::{ReplicaSelection, SideMember};
-use crate::step_form::FaultForm;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
 
@@ -36,8 +32,11 @@ pub struct Targets<'a> {
 impl Targets<'_> {
     /// Draws a concrete fault, or returns `None` if the corruption budget or the cluster size
     /// leaves it without a target.
-    pub fn draw(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
-        let template = form.template();
+    pub(crate) fn draw_fault(
+        &self,
+        template: &FaultTemplate,
+        die: &mut PlanStream<'_>,
+    ) -> Option<Fault> {
         let (kind, mut values) = (template.kind, Vec::new());
         for (key, options) in &template.keys {
             let value = match options {
@@ -57,29 +56,24 @@ impl Targets<'_> {
                     None => continue,
                 },
                 Options::Partition(form) => Value::Partition(self.partition(form, die)?),
-                Options::CrashPoint(words, deaths, when) => {
-                    Value::Timing(boundary(words, deaths, when.as_ref(), die))
-                }
+                Options::CrashPoint(crash) => Value::Timing(crash_timing(crash, die)),
             };
             values.push((*key, value));
         }
-        let spec = FaultSpec { kind, values };
+        let spec = FaultSpec::new(kind, values);
         // A cluster of one or two has an empty minority, which a reproducer cannot express.
         let is_empty = |(key, who): (&str, &ReplicaTarget)| {
             key != "learners" && matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty())
         };
         let has_targets = !spec.selections().into_iter().any(is_empty);
-        let fault = match &template.when {
-            Some(when) => Fault::Before(draw_trigger(when, die), Box::new(spec.into())),
-            None => spec.into(),
-        };
-        has_targets.then_some(fault)
+        let when = template.when.as_ref().map(|when| when.draw(die));
+        has_targets.then_some(Fault { spec, when })
     }
 
     /// Resolves a selector to a list of replicas, or to a role.
     fn resolve(&self, select: &ReplicaSelection, die: &mut PlanStream<'_>) -> ReplicaTarget {
         match select {
-            _ if *select == TRIGGERED_SELECTION => TRIGGERED,
+            ReplicaSelection::Triggered => ReplicaTarget::Triggered,
             ReplicaSelection::All => ReplicaTarget::Nodes(self.all.to_vec()),
             ReplicaSelection::Any => ReplicaTarget::Nodes(die.sample(self.all, 1)),
             ReplicaSelection::Leader => ReplicaTarget::Leader,
@@ -143,7 +137,7 @@ impl Targets<'_> {
                     .filter(|who| *who != ReplicaTarget::Nodes(Vec::new()))
             }
             by_accepts @ (ReplicaTarget::Acknowledgers(_) | ReplicaTarget::Laggards(_)) => {
-                Some(by_accepts).filter(|it| !is_triggered(it))
+                Some(by_accepts)
             }
             // These roles may resolve to a replica that is no victim. Within the budget, a value
             // either has another copy, or its last holder is no victim.
@@ -154,7 +148,8 @@ impl Targets<'_> {
             | ReplicaTarget::LastHolder
             | ReplicaTarget::Voters
             | ReplicaTarget::Learners
-            | ReplicaTarget::Spares => None,
+            | ReplicaTarget::Spares
+            | ReplicaTarget::Triggered => None,
         }
     }
 
@@ -201,7 +196,7 @@ impl Targets<'_> {
                 match member {
                     SideMember::Client(client) => side.clients.push(*client),
                     SideMember::Replicas(select) if !form.is_one_way() => {
-                        side.replicas.push(self.resolve_without_draw(select))
+                        side.replicas.push(self.resolve_fixed(select))
                     }
                     SideMember::Replicas(select) => match self.resolve_link_end(select, die) {
                         // A reproducer lists the names of a side one by one.
@@ -216,11 +211,12 @@ impl Targets<'_> {
             side
         };
         let mut sides = Vec::from_iter(form.groups.iter().flatten().map(side));
-        if form.is_one_way() {
+        let is_one_way = form.is_one_way();
+        if is_one_way {
             self.separate_ends(form, &mut sides, die);
         }
         // A cluster of one or two has an empty minority.
-        (!sides.contains(&Side::default())).then(|| with_direction(sides, form.is_one_way()))
+        (!sides.contains(&Side::default())).then_some(Partition::Groups { sides, is_one_way })
     }
 
     /// Draws one end of a one-way partition again, if both `ends` are the same replica by chance.
@@ -240,9 +236,9 @@ impl Targets<'_> {
 
     /// Resolves a selector without randomness. A selector that would need a draw, such as `any`,
     /// matches all replicas.
-    pub fn resolve_without_draw(&self, select: &ReplicaSelection) -> ReplicaTarget {
+    pub(crate) fn resolve_fixed(&self, select: &ReplicaSelection) -> ReplicaTarget {
         match select {
-            _ if *select == TRIGGERED_SELECTION => TRIGGERED,
+            ReplicaSelection::Triggered => ReplicaTarget::Triggered,
             ReplicaSelection::All
             | ReplicaSelection::Any
             | ReplicaSelection::Minority
@@ -313,10 +309,13 @@ impl Targets<'_> {
                 clients,
             }
         };
-        Partition::Groups(vec![
-            side(&order[..minority], clients(true)),
-            side(&order[minority..], clients(false)),
-        ])
+        Partition::Groups {
+            is_one_way: false,
+            sides: vec![
+                side(&order[..minority], clients(true)),
+                side(&order[minority..], clients(false)),
+            ],
+        }
     }
 }
 
@@ -330,49 +329,15 @@ pub(super) fn draw_version(version: &Ranged<Count>, die: &mut PlanStream<'_>) ->
     u32::try_from(die.value(version)).expect("a validated version fits in a u32")
 }
 
-fn draw_trigger(when: &WhenForm, die: &mut PlanStream<'_>) -> Trigger {
-    let (condition, counts) = (draw_condition(when, die), when.nth());
-    if counts.is_empty() {
-        return condition;
-    }
-    let nth = die.choice(&Choice(counts));
-    condition.with_nth(die.value(&nth))
-}
-
-fn draw_condition(when: &WhenForm, die: &mut PlanStream<'_>) -> Trigger {
-    let file = when.file_prefix().to_owned();
-    match when {
-        WhenForm {
-            sends: Some(kinds), ..
-        } => Trigger::Send(die.pick(&kinds.0).cloned().unwrap_or_default()),
-        WhenForm {
-            disk: Some(disk), ..
-        } => match die.choice(disk) {
-            DiskTriggerOp::SyncDir => Trigger::Disk(DiskTriggerOp::SyncDir, String::new()),
-            work => Trigger::Disk(work, file),
-        },
-        WhenForm {
-            moment: Some(moment),
-            ..
-        } => die.choice(moment),
-        _ => Trigger::Sync(file),
-    }
-}
-
 /// Draws the point at which a process crashes. For a crash in recovery, also draws the number of
 /// consecutive boots that crash.
-fn boundary(
-    words: &Choice<CrashTiming>,
-    deaths: &Ranged<Count>,
-    when: Option<&WhenForm>,
-    die: &mut PlanStream<'_>,
-) -> CrashTiming {
-    if let Some(when) = when {
-        return CrashTiming::Before(draw_trigger(when, die));
+fn crash_timing(crash: &CrashPointForm, die: &mut PlanStream<'_>) -> CrashTiming {
+    if let Some(when) = &crash.when {
+        return CrashTiming::Before(when.draw(die));
     }
-    match die.choice(words) {
+    match die.choice(&crash.boundary) {
         CrashTiming::InRecovery { .. } => CrashTiming::InRecovery {
-            deaths: u8::try_from(die.value(deaths)).unwrap_or(u8::MAX),
+            deaths: u8::try_from(die.value(&crash.deaths)).unwrap_or(u8::MAX),
         },
         other => other,
     }

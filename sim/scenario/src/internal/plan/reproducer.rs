@@ -9,7 +9,6 @@ use std::fmt::{Display, Write};
 use synod_adapter::catalog;
 use synod_adapter::settings::EngineSettings;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
-use synod_reports::markers::SOMETIMES;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
@@ -19,11 +18,10 @@ use crate::choices::overrides::{
 };
 use crate::internal::fault::{FaultBudget, NonCoreFault};
 use crate::internal::form::Repro;
-use crate::internal::plan::reproducer_steps::{format_entries, format_fault, write_script};
+use crate::internal::plan::reproducer_steps::{format_entries, format_fault, write_step};
 use crate::internal::plan::reproducer_values::{
     distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
 };
-use crate::internal::plan::script::Script;
 use crate::internal::plan::{Plan, TimedFault};
 use crate::reads;
 use crate::units::{Drift, Offset, Rate, Size};
@@ -155,18 +153,16 @@ fn write(
     if plan.heal.others != NonCoreFault::Gone {
         writeln!(out, "others = {}", word(plan.heal.others))?;
     }
-    if !plan.checks.milestones.is_empty() || plan.checks.expect_failure.is_some() {
+    let checks = &plan.checks;
+    if checks.milestones.len() + checks.sometimes.len() > 0 || checks.expect_failure.is_some() {
         writeln!(out, "\n[checks]")?;
     }
-    let required = plan.checks.milestones.iter();
-    let (assertions, milestones): (Vec<_>, Vec<_>) =
-        required.partition(|it| it.starts_with(SOMETIMES));
-    for (key, names, prefix) in [
-        ("milestones", milestones, ""),
-        ("sometimes", assertions, SOMETIMES),
+    for (key, names) in [
+        ("milestones", &checks.milestones),
+        ("sometimes", &checks.sometimes),
     ] {
         if !names.is_empty() {
-            let names = names.iter().map(|name| quoted(&name[prefix.len()..]));
+            let names = names.iter().map(|name| quoted(name));
             writeln!(out, "{key} = [{}]", join(names))?;
         }
     }
@@ -188,7 +184,9 @@ fn write(
     for entry in &plan.overrides {
         write_override(out, entry)?;
     }
-    write_script(out, &plan.script)?;
+    for step in &plan.script {
+        write_step(out, step)?;
+    }
     for TimedFault {
         number,
         at,
@@ -228,8 +226,8 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let (low, high) = knobs.election_timeout;
     writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
     write_optional(out, "voters", plan.cluster.voters.as_deref().map(nodes))?;
-    for keys in Script::of(&plan.script).setup {
-        writeln!(out, "{}", format_entries(&keys.spec()).join("\n"))?;
+    for keys in &plan.setup {
+        writeln!(out, "{}", format_entries(&keys.spec).join("\n"))?;
     }
     write_optional(out, "version", plan.cluster.version)?;
     writeln!(
@@ -284,17 +282,11 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         writeln!(out, "scrub = {}", span(knobs.scrub))?;
     }
 
-    crate::knobs::write(out, plan)?;
-    let options = Vec::from_iter(
-        knobs
-            .own
-            .iter()
-            .filter(|(name, _)| !crate::knobs::is_knob_option(name)),
-    );
-    if !options.is_empty() {
+    crate::knobs::write(out, &plan.knobs)?;
+    if !knobs.own.is_empty() {
         writeln!(out, "\n[subject]")?;
     }
-    for (name, value) in options {
+    for (name, value) in &knobs.own {
         writeln!(out, "{name} = {}", quoted(value))?;
     }
 

@@ -7,32 +7,23 @@ use synod_linearizability::history::operation::{Action, Call};
 
 use crate::fault_spec::{FaultSpec, Value};
 use crate::internal::client_step_form::SlotRange;
-use crate::internal::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side, Trigger};
-use crate::internal::plan::reproducer_values::{join, nodes, quoted, span, text, time, word};
-use crate::internal::plan::script::Script;
+use crate::internal::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side};
+use crate::internal::plan::reproducer_values::{
+    join, message_kinds, nodes, quoted, span, text, time, word,
+};
 use crate::internal::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
-use crate::internal::{is_triggered, split_direction};
 use crate::key_types::ValueKind;
-use crate::message_kinds::ANY;
-use crate::observed_trigger::key_and_value;
 
-pub(super) fn write_script(out: &mut String, script: &[Step]) -> std::fmt::Result {
-    for step in Script::of(script).steps {
-        let more = step.route.map(|it| format_entries(&it.spec()));
-        write_step(out, step.first, step.verb, &more.unwrap_or_default())?;
-    }
-    Ok(())
-}
-
-/// Writes the time and the number of `step`, and `verb`. `more` are further keys of an `invoke`.
-fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> std::fmt::Result {
+pub(super) fn write_step(out: &mut String, step: &Step) -> std::fmt::Result {
+    let hold = match &step.verb {
+        Verb::Inject { hold, .. } => *hold,
+        Verb::Invoke { route, .. } => route.as_ref().and_then(|route| route.hold),
+        _ => None,
+    };
     writeln!(out, "\n[[step]]")?;
     // In a reproducer, a fault with `at` and `hold` but no `line` is read as a nemesis fault, which
     // does not wait for the previous step. So such a script step always gets a `line`.
-    let needs_line = matches!(
-        (&step.when, &step.verb),
-        (When::At(_), Verb::Inject { hold: Some(_), .. })
-    );
+    let needs_line = matches!(step.when, When::At(_)) && hold.is_some();
     if step.line > 0 || needs_line {
         writeln!(out, "line = {}", step.line)?;
     }
@@ -41,13 +32,13 @@ fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> st
         When::After(after) => writeln!(out, "after = {}", span(after))?,
         When::At(at) => writeln!(out, "at = {}", time(at))?,
     }
-    if let Verb::Inject { number, hold, .. } = &step.verb {
+    if let Some((number, _)) = step.verb.fault() {
         writeln!(out, "number = {}", number.0)?;
-        if let Some(hold) = hold {
-            writeln!(out, "hold = {}", span(*hold))?;
-        }
     }
-    match verb {
+    if let Some(hold) = hold {
+        writeln!(out, "hold = {}", span(hold))?;
+    }
+    match &step.verb {
         Verb::Inject { fault, .. } => writeln!(out, "{}", format_fault(fault)),
         Verb::Heal(HealScope::All) => writeln!(out, "heal = \"all\""),
         Verb::Heal(HealScope::Network) => writeln!(out, "heal = \"network\""),
@@ -59,13 +50,16 @@ fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> st
             call,
             expect,
             background,
+            route,
         } => {
             write!(
                 out,
                 "invoke = {{ client = \"{client}\", {}",
                 format_call(call)
             )?;
-            more.iter().try_for_each(|entry| write!(out, ", {entry}"))?;
+            for entry in route.iter().flat_map(|it| format_entries(&it.fault.spec)) {
+                write!(out, ", {entry}")?;
+            }
             writeln!(
                 out,
                 ", expect = [{}], background = {background} }}",
@@ -112,11 +106,9 @@ fn format_call(call: &Call) -> String {
 
 /// Formats a fault as a TOML key and value.
 pub(super) fn format_fault(fault: &Fault) -> String {
-    let spec = fault.spec();
-    let mut entries = format_entries(&spec);
-    if let Fault::Before(trigger, _) = fault {
-        entries.push(format_trigger(trigger));
-    }
+    let spec = &fault.spec;
+    let mut entries = format_entries(spec);
+    entries.extend(fault.when.as_ref().map(|when| when.to_toml()));
     match &spec.values[..] {
         [(_, value)] if spec.kind.keys().is_empty() => {
             format!(
@@ -154,26 +146,17 @@ fn format_value(kind: ValueKind, value: &Value) -> String {
         (Value::Flag(flag), _) => flag.to_string(),
         (Value::Word(word), _) => quoted(word),
         (Value::Text(text), _) => quoted(text),
-        (Value::Names(kinds), _) => format_kinds(kinds),
+        (Value::Names(kinds), _) => message_kinds(kinds),
         (Value::Replicas(who), _) => format_selector(who),
         (Value::Partition(partition), _) => format_partition(partition),
         (Value::Timing(boundary), _) => format_crash_boundary(boundary),
     }
 }
 
-fn format_kinds(kinds: &[String]) -> String {
-    match kinds {
-        [] => quoted(ANY),
-        [only] => quoted(only),
-        several => format!("[{}]", join(several.iter().map(|kind| quoted(kind)))),
-    }
-}
-
 fn format_partition(partition: &Partition) -> String {
     match partition {
-        Partition::Groups(stored) => {
-            let (sides, is_one_way) = split_direction(stored);
-            let shape = if is_one_way {
+        Partition::Groups { sides, is_one_way } => {
+            let shape = if *is_one_way {
                 "shape = \"one-way\", "
             } else {
                 ""
@@ -212,7 +195,7 @@ fn side(side: &Side) -> String {
 
 fn format_selector(who: &ReplicaTarget) -> String {
     match who {
-        _ if is_triggered(who) => "\"triggered\"".into(),
+        ReplicaTarget::Triggered => "\"triggered\"".into(),
         ReplicaTarget::All => "\"all\"".into(),
         ReplicaTarget::Leader => "\"leader\"".into(),
         ReplicaTarget::Others => "\"others\"".into(),
@@ -234,41 +217,8 @@ fn format_crash_boundary(boundary: &CrashTiming) -> String {
             let boundary = word(CrashTiming::IN_RECOVERY);
             format!("boundary = {boundary}, deaths = {deaths}")
         }
-        CrashTiming::Before(moment) => format_trigger(moment),
+        CrashTiming::Before(trigger) => trigger.to_toml(),
         other => format!("boundary = {}", word(other.clone())),
-    }
-}
-
-fn format_trigger(trigger: &Trigger) -> String {
-    match trigger.split_nth() {
-        (condition, 1) => format!("when = {{ {} }}", format_condition(&condition)),
-        (condition, nth) => format!("when = {{ {}, nth = {nth} }}", format_condition(&condition)),
-    }
-}
-
-fn format_condition(moment: &Trigger) -> String {
-    match moment {
-        Trigger::Send(kinds) => match kinds.first().and_then(|it| key_and_value(it)) {
-            Some((key, value)) => format!("{key} = {}", quoted(value)),
-            None => format!("sends = {}", format_kinds(kinds)),
-        },
-        Trigger::Sync(file) => {
-            let file = quoted(file);
-            format!("between = [\"write\", \"sync\"], file = {file}")
-        }
-        Trigger::Disk(work, file) if file.is_empty() => {
-            format!("disk = {}", word(*work))
-        }
-        Trigger::Disk(work, file) => {
-            let file = quoted(file);
-            format!("disk = {}, file = {file}", word(*work))
-        }
-        Trigger::CompletesQuorum
-        | Trigger::FirstAck
-        | Trigger::ChangeProposed
-        | Trigger::ChangeApplied => {
-            format!("moment = {}", word(moment.clone()))
-        }
     }
 }
 

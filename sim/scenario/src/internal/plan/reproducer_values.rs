@@ -5,6 +5,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 
 use crate::internal::plan::Distribution;
+use crate::message_kinds::ANY;
 use crate::units::{Time, Unit, show};
 use crate::value::{Keyword, name};
 
@@ -63,4 +64,12 @@ pub(crate) fn text(text: &Text) -> String {
 
 pub(crate) fn join(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(", ")
+}
+
+pub(crate) fn message_kinds(kinds: &[String]) -> String {
+    match kinds {
+        [] => quoted(ANY),
+        [only] => quoted(only),
+        several => format!("[{}]", join(several.iter().map(|kind| quoted(kind)))),
+    }
 }

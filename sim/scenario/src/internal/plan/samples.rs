@@ -1,8 +1,7 @@
-//! Small plans for the tests of this crate and of the crates that depend on it.
+//! Small plans for tests and benchmarks.
 
 use crate::internal::fault::{
-    CrashTiming, Fault, FaultBudget, LinkFault, NonCoreFault, Partition, PartitionShape,
-    ReplicaTarget, UnsyncedSurvival,
+    CrashTiming, Fault, FaultBudget, NonCoreFault, Partition, PartitionShape, ReplicaTarget,
 };
 use crate::internal::plan::{
     Checks, Clock, Cluster, Disk, Distribution, Heal, Network, OperationMix, Plan, RunLimits,
@@ -66,6 +65,8 @@ pub fn plan(replicas: u8) -> Plan {
             boundaries: 0,
             repeats: 0,
         },
+        knobs: Default::default(),
+        setup: Vec::new(),
         script: Vec::new(),
         nemesis: Vec::new(),
         budget: FaultBudget::Survivable,
@@ -107,11 +108,14 @@ pub fn with(faults: &[(u64, u64, Fault)]) -> Plan {
 
 /// Returns a partition of r1, r2 and r3 in this shape, with client c2 on the leader's side.
 pub fn cut(cut: PartitionShape) -> Fault {
-    Fault::Partition(Partition::Cut {
-        cut,
-        order: (0..3).map(Node).collect(),
-        clients: vec![Client(1)],
-    })
+    Fault::new("partition").with(
+        "partition",
+        Partition::Cut {
+            cut,
+            order: (0..3).map(Node).collect(),
+            clients: vec![Client(1)],
+        },
+    )
 }
 
 /// Returns a plan with background network faults and a mix of network, process and disk faults.
@@ -121,37 +125,30 @@ pub fn storm(seed: u64) -> Plan {
         (
             300,
             200,
-            Fault::PowerLoss {
-                who: ReplicaTarget::Nodes(vec![Node(2)]),
-                keep: UnsyncedSurvival::Any,
-                boundary: CrashTiming::InStep,
-            },
+            Fault::on("power-loss", ReplicaTarget::Nodes(vec![Node(2)]))
+                .with("boundary", CrashTiming::InStep),
         ),
-        (700, 300, Fault::Pause(ReplicaTarget::Nodes(vec![Node(1)]))),
+        (
+            700,
+            300,
+            Fault::on("pause", ReplicaTarget::Nodes(vec![Node(1)])),
+        ),
         (
             900,
             300,
-            Fault::Kill {
-                who: ReplicaTarget::Leader,
-                boundary: CrashTiming::IN_RECOVERY,
-            },
+            Fault::on("kill", ReplicaTarget::Leader).with("boundary", CrashTiming::IN_RECOVERY),
         ),
         (
             1500,
             400,
-            Fault::Links {
-                from: ReplicaTarget::All,
-                to: ReplicaTarget::Nodes(vec![Node(0)]),
-                fault: LinkFault::Clog,
-            },
+            Fault::new("clog")
+                .with("from", ReplicaTarget::All)
+                .with("to", ReplicaTarget::Nodes(vec![Node(0)])),
         ),
         (
             1600,
             400,
-            Fault::SlowDisk {
-                who: ReplicaTarget::All,
-                by: Span::from_millis(2),
-            },
+            Fault::on("slow-disk", ReplicaTarget::All).with("by", Span::from_millis(2)),
         ),
     ]);
     plan.seed = seed;
@@ -160,5 +157,47 @@ pub fn storm(seed: u64) -> Plan {
         plan.network.duplicate,
         plan.network.corrupt,
     ) = (20_000, 20_000, 5_000);
+    plan
+}
+
+/// Returns a plan without clients, faults, latencies or deadlines.
+pub fn idle(scenario: &str, seed: u64, replicas: u8) -> Plan {
+    let (mut idle, none) = (plan(replicas), Distribution::Constant(Span(0)));
+    (idle.scenario, idle.seed) = (scenario.to_owned(), seed);
+    (idle.network.latency, idle.network.duplicate_later) = (none, Span(0));
+    (idle.disk.access, idle.disk.sync, idle.disk.capacity) = (none, none, 1 << 20);
+    idle.workload = Workload {
+        clients: 0,
+        operations: 0,
+        keys: 0,
+        mix: OperationMix::default(),
+        pipeline: 1,
+        think: none,
+        attempt_timeout: Span::from_secs(1),
+        patience: Span::from_secs(1),
+        ..idle.workload
+    };
+    (idle.heal.at, idle.heal.core) = (Instant(u64::MAX), Vec::new());
+    (idle.heal.progress_within, idle.heal.first_answer_within) = (Span(0), Span(0));
+    (idle.end.time, idle.end.events) = (Instant(u64::MAX), u64::MAX);
+    idle
+}
+
+/// Returns the plan of the ping benchmark: five hosts, exponential latency with a mean of 1 ms, 0.1%
+/// loss, 0.1% duplication and 0.01% corruption.
+pub fn ping(seed: u64) -> Plan {
+    let mut plan = idle("ping", seed, 5);
+    let [mean, max, duplicate_later] = [1, 50, 100].map(Span::from_millis);
+    plan.network = Network {
+        latency: Distribution::Exponential { mean, max },
+        loss: 1000,
+        duplicate: 1000,
+        duplicate_later,
+        corrupt: 100,
+        ..plan.network
+    };
+    for (clock, node) in plan.clocks.iter_mut().zip(0..) {
+        clock.drift = 50 * node - 100;
+    }
     plan
 }

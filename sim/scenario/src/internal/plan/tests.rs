@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::internal::kinds::Trait;
 use crate::internal::plan::samples;
 use crate::test_names::names;
 use proptest::prelude::*;
@@ -60,16 +61,8 @@ fn assert_valid(plan: &Plan) {
             timed.at < plan.heal.at && timed.at + timed.hold <= plan.heal.at,
             "{timed:?}"
         );
-        if let Fault::BitRot {
-            who: ReplicaTarget::Nodes(nodes),
-            ..
-        }
-        | Fault::SectorError {
-            who: ReplicaTarget::Nodes(nodes),
-            ..
-        }
-        | Fault::MisdirectedWrite(ReplicaTarget::Nodes(nodes))
-        | Fault::DiskLoss(ReplicaTarget::Nodes(nodes)) = &timed.fault
+        if timed.fault.has(Trait::DestroysData)
+            && let Some(ReplicaTarget::Nodes(nodes)) = timed.fault.target()
         {
             victims.extend(nodes);
         }
@@ -237,7 +230,10 @@ fn a_suspension_round_trips() {
                 hold = \"1s\"\npause = { replicas = \"leader\", suspended = true }\n";
     let scenario = parse("t", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, 1);
-    assert!(plan.faults().eq([&Fault::Suspend(ReplicaTarget::Leader)]));
+    assert!(
+        plan.faults()
+            .eq([&Fault::on("pause", ReplicaTarget::Leader).with("suspended", true)])
+    );
     assert_round_trip(&plan);
 }
 
@@ -323,7 +319,7 @@ fn the_default_suite_has_enough_operations_and_faults() {
         faults += plan.nemesis.len();
         random += u64::from(scenario.nemesis.is_some());
         // These have short, dense runs whose workload lasts until the heal.
-        if scenario.is_adaptive() {
+        if scenario.adaptive {
             continue;
         }
         let workload = &plan.workload;
@@ -429,9 +425,9 @@ fn count_features(swarm: bool) -> ([usize; 3], usize, [usize; 5]) {
     for seed in 0..400 {
         let plan = draw(&scenario, seed);
         let has = |test: fn(&Fault) -> bool| usize::from(plan.faults().any(test));
-        faults[0] += has(|fault| matches!(fault, Fault::Kill { .. }));
-        faults[1] += has(|fault| matches!(fault, Fault::Pause(_)));
-        faults[2] += has(|fault| matches!(fault, Fault::DiskStall(_)));
+        faults[0] += has(|fault| fault.kind() == "kill");
+        faults[1] += has(|fault| fault.kind() == "pause");
+        faults[2] += has(|fault| fault.kind() == "disk-stall");
         assert!(!plan.nemesis.is_empty());
         ends += usize::from([11, 30].contains(&plan.cluster.knobs.window));
         let mix = plan.workload.mix;

@@ -8,11 +8,12 @@
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
 
+use crate::fault_spec::{Field, Value};
+use crate::fault_template::Options;
 use crate::internal::model::{Nemesis, NemesisFault};
 use crate::internal::plan::TimedFault;
 use crate::internal::plan::faults::Targets;
 use crate::internal::plan::rng::{PlanKey, PlanRng};
-use crate::message_kinds::MessageKinds;
 
 /// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
 /// or the cluster size rules out leaves a gap in the schedule.
@@ -69,7 +70,7 @@ pub(super) fn draw_with_entries(
         let number = FaultNumber(above.0 + 1 + position);
         entries.push((number, *index));
         let hold = die.span(&drawn.hold).min(heal - at);
-        if let Some(fault) = targets.draw(&drawn.fault, &mut die) {
+        if let Some(fault) = targets.draw_fault(&drawn.fault, &mut die) {
             timeline.push(TimedFault {
                 number,
                 at,
@@ -86,15 +87,17 @@ pub(super) fn draw_with_entries(
 }
 
 /// Applies swarm testing to message faults: a fault that picks among kinds of message keeps a
-/// random half of them, rounded up.
+/// random half of them, rounded up. A `jitter` keeps all.
 fn with_fewer_kinds(nemesis: &Nemesis, dice: &mut PlanRng) -> Nemesis {
     let mut fewer = nemesis.clone();
-    for (position, fault) in fewer.faults.iter_mut().enumerate() {
-        if let Some(MessageKinds(kinds)) = fault.fault.kinds_mut() {
-            let half = kinds.len().div_ceil(2);
-            *kinds = dice
-                .stream(PlanKey::SwarmKinds, position)
-                .sample(kinds, half);
+    for (position, NemesisFault { fault, .. }) in fewer.faults.iter_mut().enumerate() {
+        if fault.name() != "jitter"
+            && let Some((_, Options::Pick(picks))) = fault.keys.iter_mut().find(|it| it.0 == "kind")
+        {
+            let kinds = Vec::from_iter(picks.iter().map(Some).filter_map(Field::from_value));
+            let die = &mut dice.stream(PlanKey::SwarmKinds, position);
+            let half = die.sample(&kinds, kinds.len().div_ceil(2));
+            *picks = half.into_iter().map(Value::Names).collect();
         }
     }
     fewer

@@ -4,25 +4,26 @@ use std::iter::repeat_n;
 
 use synod_adapter::Action;
 use synod_adapter::process::Subject;
-use synod_scenario::adaptive::{MARK, add_thresholds, retain_random_faults};
-use synod_scenario::internal::{is_knob_option, offer_knobs};
+use synod_scenario::internal::adaptive::{add_thresholds, retain_random_faults};
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::draw;
+use synod_scenario::internal::{kinds::Trait, offer_knobs};
 use synod_scenario::log_medium::LogMedium;
-use synod_scenario::model::{Scenario, Verb};
-use synod_scenario::plan::draw::draw;
 use synod_scenario::reads::LeaderReads;
 use synod_scenario::value::Choice;
 
 use super::reads::{REPLICA_READS, offers};
-use crate::source::fault_can_affect;
+use crate::internal::source::fault_can_affect;
 
 /// Removes what `subject` does not support from an adaptive scenario, and adds a pick for each option of
 /// `subject` that the scenario does not set. Any other scenario loses only the keys of `[cluster]`
 /// that `subject` ignores. Every scenario learns which knobs it may draw.
 pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
-    let is_needless = |verb: &Verb| matches!(verb, Verb::Fault(it) if it.is_needless_for(subject));
-    scenario.steps.retain(|step| !is_needless(&step.verb));
+    scenario
+        .setup
+        .retain(|fault| fault.is_supported_by(subject));
     offer_knobs(scenario, subject);
-    if !scenario.is_adaptive() {
+    if !scenario.adaptive {
         return;
     }
     fit_options(scenario, subject);
@@ -87,7 +88,7 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
         form.missing_capability(subject).is_none()
             && can_affect(fault)
             && (plan.network.beyond_contract || !fault.exceeds_model_of(subject))
-            && (subject.has_storage() || !fault.needs_storage())
+            && (subject.has_storage() || !fault.has(Trait::Storage))
     });
 }
 
@@ -104,12 +105,9 @@ fn fit_options(scenario: &mut Scenario, subject: &dyn Subject) {
     let options = subject.settings();
     // A scenario for one engine should not have a setting that this engine lacks.
     let is_generic = scenario.subject.is_none();
-    scenario.own.retain(|name, _| {
-        !is_generic
-            || name == MARK
-            || is_knob_option(name)
-            || options.iter().any(|option| option.name == name)
-    });
+    scenario
+        .own
+        .retain(|name, _| !is_generic || options.iter().any(|option| option.name == name));
     for option in options {
         let Some((default, others)) = option.values.split_first() else {
             continue;
@@ -127,12 +125,12 @@ mod tests {
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
-    use synod_scenario::default_suite::DefaultSuite;
-    use synod_scenario::library::Library;
-    use synod_scenario::plan::Plan;
+    use synod_scenario::internal::default_suite::DefaultSuite;
+    use synod_scenario::internal::library::Library;
+    use synod_scenario::internal::plan::Plan;
 
     use super::*;
-    use crate::applicability::why_inapplicable;
+    use crate::internal::applicability::why_inapplicable;
 
     #[test]
     fn a_preloaded_state_has_sizes_around_the_thresholds() {

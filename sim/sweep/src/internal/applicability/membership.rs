@@ -1,9 +1,9 @@
 //! Decides whether a system under test has the capabilities that a scenario's faults need.
 
 use synod_adapter::process::Subject;
-use synod_scenario::kinds::Trait;
-use synod_scenario::model::{Condition, Expect, FaultForm, Scenario, Verb};
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::model::{Condition, Expect, Scenario, Verb};
+use synod_scenario::internal::plan::Plan;
 
 /// Returns the first capability that `scenario` needs and `subject` lacks, as the predicate of a
 /// sentence about the scenario. `plan` is any plan of the scenario.
@@ -19,7 +19,7 @@ pub(super) fn unsupported(
     // A nemesis has other faults to draw, so only a script depends on a transfer.
     let mut verbs = scenario.steps.iter().map(|step| &step.verb);
     let transfers = scenario.repro.is_none()
-        && verbs.any(|it| matches!(it, Verb::Fault(fault) if matches!(fault.unqualified(), FaultForm::Transfer(_))));
+        && verbs.any(|it| matches!(it, Verb::Fault(fault) if fault.name() == "transfer"));
     let versions = subject.versions();
     // An engine that only changes its voters does not report whether a change is complete.
     let awaits_change = scenario.steps.iter().any(|step| {
@@ -30,10 +30,8 @@ pub(super) fn unsupported(
                 ..
             })
         )
-    }) || super::is_built_in(scenario) && !scenario.is_adaptive();
-    let changes = scenario
-        .faults()
-        .any(|it| it.definition().has(Trait::Membership));
+    }) || super::is_built_in(scenario) && !scenario.adaptive;
+    let changes = scenario.faults().any(|it| it.has(Trait::Membership));
     let missing = ((has_spares || changes && awaits_change) && !subject.reconfigures())
         .then_some("membership changes")
         .or_else(|| {
@@ -61,10 +59,10 @@ pub(super) fn unsupported(
 /// Returns the lowest and the highest value of each version that the scenario names.
 fn named_versions(scenario: &Scenario) -> impl Iterator<Item = i64> {
     let initial = scenario.cluster.version.iter().map(|it| it.get_ref());
-    let raised = scenario.faults().filter_map(|fault| match fault {
-        FaultForm::RaiseVersion(version) => Some(version),
-        _ => None,
-    });
+    let raised = scenario
+        .faults()
+        .filter(|fault| fault.name() == "raise-version")
+        .map(|fault| fault.range("version"));
     let expected = scenario.steps.iter().filter_map(|step| match &step.verb {
         Verb::Expect(Expect {
             what: Condition::Configuration { version, .. },

@@ -2,7 +2,7 @@
 
 use synod_adapter::process::Subject;
 use synod_adapter::workload::OpaqueCall;
-use synod_scenario::model::{Condition, Scenario, Verb};
+use synod_scenario::internal::model::{Condition, Scenario, Verb};
 
 use super::is_built_in;
 

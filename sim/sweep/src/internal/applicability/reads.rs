@@ -4,8 +4,8 @@ use synod_adapter::fault_model::FaultModel;
 use synod_adapter::process::{Session, Subject};
 use synod_adapter::reads::ReadMode;
 use synod_adapter::time::Span;
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::draw;
 
 /// The keys of `workload.read-mix` that any replica serves, each with a mode that stands for it.
 pub(super) const REPLICA_READS: [(&str, ReadMode); 3] = [

@@ -1,9 +1,10 @@
 //! Decides whether a scenario still tests something without its crashes and disk faults.
 
 use synod_adapter::process::Subject;
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::Verb;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::internal::kinds::Trait;
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::Verb;
+use synod_scenario::internal::plan::draw::draw;
 
 /// The number of plans that stand for a scenario's random faults.
 const SAMPLED_SEEDS: u64 = 16;
@@ -18,15 +19,16 @@ pub(super) fn unsupported(subject: &dyn Subject, scenario: &Scenario) -> Option<
         .collect();
     let mut steps = plans.iter().flat_map(|plan| &plan.script);
     let scripted = steps.find_map(|step| match &step.verb {
-        Verb::Inject { fault, .. } if fault.needs_storage() => Some(fault),
+        Verb::Inject { fault, .. } if fault.has(Trait::Storage) => Some(fault),
         _ => None,
     });
     let random = plans.iter().flat_map(|plan| &plan.nemesis);
     let (omitted, kept): (Vec<_>, Vec<_>) = random
         .map(|timed| &timed.fault)
-        .partition(|fault| fault.needs_storage());
+        .partition(|fault| fault.has(Trait::Storage));
     // A milestone may be out of reach without the omitted faults.
-    let needs_omitted = kept.is_empty() || !plans[0].checks.milestones.is_empty();
+    let required = plans[0].checks.milestones.len() + plans[0].checks.sometimes.len();
+    let needs_omitted = kept.is_empty() || required > 0;
     let fault = scripted.or(omitted.first().copied().filter(|_| needs_omitted))?;
     Some(format!(
         "depends on `{}`, but `{}` has no storage",

@@ -212,7 +212,7 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_support::{Behaviour, ScriptedSource};
+    use crate::internal::test_support::{Behaviour, ScriptedSource};
 
     #[test]
     fn every_figure_has_one_sample_per_round() {

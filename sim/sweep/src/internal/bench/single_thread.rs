@@ -15,15 +15,17 @@ use synod_check::trace::event_log::EventLogRecorder;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::run_checker::RunChecker;
-use synod_core::run::{RunSpec, run};
+use synod_core::internal::run::{RunSpec, run};
+use synod_core::internal::start_world;
 use synod_core::world::ping_benchmark;
 use synod_core::world::world::World;
 use synod_reports::measurement::Measurement;
 use synod_reports::record::Verdict;
 use synod_scenario::choices::SeededSource;
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::draw;
+use synod_scenario::internal::plan::samples;
+use synod_scenario::internal::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
 
 use crate::resource_usage::own_cpu_time;
 
@@ -171,7 +173,7 @@ pub fn idle_speed(seed: u64, span: Span, watched: IdleChecking) -> f64 {
 
 /// Returns a fault-free plan with the message latencies of the ping benchmark.
 fn idle_plan(seed: u64) -> Plan {
-    let pinging = ping_benchmark::plan(seed);
+    let pinging = samples::ping(seed);
     let knobs = EngineSettings {
         heartbeat: Span::from_millis(50),
         ..EngineSettings::default()
@@ -257,7 +259,7 @@ fn world<O: Observer>(plan: Plan, probe: ProbeLevel, observer: O) -> World<O> {
         bug: None,
         probe,
     };
-    World::new(
+    start_world(
         plan.clone(),
         subject(),
         setup,
@@ -278,7 +280,7 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_scenario::library::Library;
+    use synod_scenario::internal::library::Library;
 
     fn faulty_scenario() -> Scenario {
         Library::open(None, &synod_core::known_names::names())

@@ -8,11 +8,11 @@ use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
 use synod_check::checkers::suite::Checks;
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::HARNESS;
-use synod_core::run::{RunSpec, is_client_visible, run};
+use synod_core::internal::run::{RunSpec, is_client_visible, run};
 use synod_reports::aliases::CHECKS;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::count;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
 /// A time limit counts as too tight if the run passes with limits that are this many times longer.
 const TIMEOUT_MULTIPLIER: u64 = 10;
@@ -193,8 +193,8 @@ fn evidence_against_engine(
 mod tests {
     use super::*;
     use synod_adapter::time::Span;
-    use synod_scenario::plan::Distribution;
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::plan::Distribution;
+    use synod_scenario::internal::plan::samples;
 
     #[test]
     fn round_trip_above_the_timeout_is_detected() {

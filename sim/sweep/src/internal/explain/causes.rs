@@ -6,11 +6,11 @@
 use serde::Serialize;
 use synod_adapter::ids::Node;
 use synod_reports::record::RunRecord;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
-use crate::explain::checkpoints::{RERUNS, branched, first_branch_point};
-use crate::shrink::repro_file::ReproFile;
-use crate::shrink::trial_runner::TrialRunner;
+use crate::internal::explain::checkpoints::{RERUNS, branched, first_branch_point};
+use crate::internal::shrink::repro_file::ReproFile;
+use crate::internal::shrink::trial_runner::TrialRunner;
 
 /// The outcome of several re-runs of a plan with new random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -160,13 +160,13 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial_runner::{TargetFailure, WorkDone};
+    use crate::internal::shrink::repro_file::ReproWriter;
+    use crate::internal::shrink::trial_runner::{TargetFailure, WorkDone};
+    use synod_core::internal::run::{RunSpec, run};
     use synod_core::known_names::names;
-    use synod_core::run::{RunSpec, run};
-    use synod_scenario::form::Repro;
-    use synod_scenario::load::parse;
-    use synod_scenario::plan::draw::draw;
+    use synod_scenario::internal::form::Repro;
+    use synod_scenario::internal::load::parse;
+    use synod_scenario::internal::plan::draw::draw;
 
     /// Both expectations fail: there is a leader after two seconds, and no replica halts.
     const LATE: &str = r#"

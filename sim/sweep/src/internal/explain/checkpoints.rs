@@ -8,9 +8,9 @@
 use serde::Serialize;
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
-use crate::shrink::trial_runner::TrialRunner;
+use crate::internal::shrink::trial_runner::TrialRunner;
 
 /// The number of re-runs from each checkpoint.
 pub const RERUNS: u64 = 20;
@@ -65,7 +65,7 @@ pub fn first_branch_point(plan: &Plan) -> u64 {
 /// Returns checkpoints from the start of the run to just before the failing event, in order. They
 /// are denser where the failure rate jumps, and fewer if the budget runs out.
 ///
-/// `steps` is the run's [`RunOutcome::steps`](synod_core::run::RunOutcome::steps).
+/// `steps` is the run's [`RunOutcome::steps`](synod_core::internal::run::RunOutcome::steps).
 pub fn failure_rate_by_checkpoint(
     case: &mut TrialRunner<'_>,
     plan: &Plan,

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 use synod_check::trace::event_log::Line;
-use synod_core::run::{Recording, RunSpec, run};
+use synod_core::internal::run::{Recording, RunSpec, run};
 use synod_reports::record::Verdict;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
-use crate::explain::causes::EntryEffect;
-use crate::explain::checkpoints::{RerunCheckpoint, branched};
+use crate::internal::explain::causes::EntryEffect;
+use crate::internal::explain::checkpoints::{RerunCheckpoint, branched};
 
 /// The number of lines kept from each run after they diverge.
 const LINES: usize = 4;

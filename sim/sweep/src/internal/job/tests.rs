@@ -2,14 +2,14 @@
 
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::verdict::DETERMINISM;
-use synod_core::run::final_verdict::{Cause, run_to_final_verdict};
+use synod_core::internal::run::final_verdict::{Cause, run_to_final_verdict};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Strategy;
 
 use super::*;
-use crate::scenario_source;
+use crate::internal::scenario_source;
+use crate::internal::test_support::{Behaviour, ScriptedSource};
 use crate::settings::Target;
-use crate::test_support::{Behaviour, ScriptedSource};
 
 fn line(behaviour: Behaviour, settings: &Settings, seed: u64) -> ResultLine {
     let item = Job {
@@ -223,10 +223,12 @@ fn library_and_sweep_report_the_same_final_verdict() {
         let mut source = scenario_source::open(&settings).expect("the scenario loads");
         let (spec, _) = run_spec(
             &settings,
-            source.plan(&item.target).expect("the scenario has a plan"),
+            source
+                .load_plan(&item.target)
+                .expect("the scenario has a plan"),
         );
         assert_eq!(
-            synod_core::run::run(&spec).record.verdict,
+            synod_core::internal::run::run(&spec).record.verdict,
             raw,
             "{scenario}"
         );

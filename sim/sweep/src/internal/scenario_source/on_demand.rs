@@ -3,9 +3,9 @@
 use std::collections::btree_map::{BTreeMap, Entry};
 
 use synod_core::known_names::names;
-use synod_scenario::default_suite::Schedule;
-use synod_scenario::library::Library;
-use synod_scenario::model::Scenario;
+use synod_scenario::internal::default_suite::Schedule;
+use synod_scenario::internal::library::Library;
+use synod_scenario::internal::model::Scenario;
 
 use super::selected::{fit_to_subject, hash_of};
 use crate::settings::Settings;

@@ -6,21 +6,21 @@ use std::path::{Path, PathBuf};
 use synod_adapter::catalog::{self, default_subject};
 use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
-use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::extends;
 use synod_scenario::internal::conflict_warning;
-use synod_scenario::library::{Library, resolve_with_warnings, split_cell};
-use synod_scenario::load::Loaded;
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::draw::draw_without_random_faults;
+use synod_scenario::internal::default_suite::DefaultSuite;
+use synod_scenario::internal::library::{Library, resolve_with_warnings, split_cell};
+use synod_scenario::internal::load::Loaded;
+use synod_scenario::internal::model::Scenario;
+use synod_scenario::internal::plan::draw::draw_without_random_faults;
 
 use super::{
     OnDemandSuite, ScenarioSource, SourceError, check_names, subject_of, validate_subject,
     warnings_of, why_skipped,
 };
-use crate::applicability::{first_parse_error, fit, scenarios_for_other_engines};
+use crate::internal::applicability::{first_parse_error, fit, scenarios_for_other_engines};
+use crate::internal::source::{PlanSource, Selection, sweep_requirements};
 use crate::settings::Settings;
-use crate::source::{PlanSource, Selection, sweep_requirements};
 
 /// The scenarios that some [`Settings`] select, each parsed once.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 use synod_reports::record::Verdict;
 
 use super::*;
-use crate::job::{JobReport, execute};
+use crate::internal::job::{JobReport, execute};
 use crate::settings::{Artifacts, Job};
 
 #[test]
@@ -39,7 +39,10 @@ fn reproducer_records_its_check_scope() {
     };
     let mut source = open(&settings).expect("the scenario loads");
     let target = Target::Scenario("smoke/healthy-3".to_owned(), 4);
-    let plan = source.plan(&target).expect("the scenario has a plan").plan;
+    let plan = source
+        .load_plan(&target)
+        .expect("the scenario has a plan")
+        .plan;
     let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("repro.toml");
     for judges in [CheckScope::Client, CheckScope::All] {
@@ -48,10 +51,10 @@ fn reproducer_records_its_check_scope() {
             judges,
             ..ReproMetadata::default()
         };
-        std::fs::write(&file, source.pin(&plan, &own)).expect("the write succeeds");
+        std::fs::write(&file, source.write_reproducer(&plan, &own)).expect("the write succeeds");
         let target = Target::Repro(file.display().to_string());
         let mut source = open(&Settings::default()).expect("default settings are valid");
-        let planned = source.plan(&target).expect("the file is valid");
+        let planned = source.load_plan(&target).expect("the file is valid");
         assert_eq!(planned.judges.unwrap_or_default(), judges);
         assert_eq!(
             planned.origin.expect("a reproducer has metadata").judges,
@@ -128,7 +131,7 @@ fn reproducer_of_a_longer_run_replays_exactly() {
         assert!(repro.contains(part));
         std::fs::write(&file, repro.replace(part, edited)).expect("the write succeeds");
         let mut source = open(&Settings::default()).expect("default settings are valid");
-        let planned = source.plan(&target).expect("the file is valid");
+        let planned = source.load_plan(&target).expect("the file is valid");
         assert!(
             planned.origin.expect("a reproducer has metadata").edited,
             "{edited}"
@@ -220,7 +223,7 @@ fn files_with_the_same_scenario_name_are_all_selected() {
         let selection = select(&settings).expect("the files are valid");
         let mut source = open(&settings).expect("the files are valid");
         for name in &selection.names {
-            let plan = source.plan(&Target::Scenario(name.clone(), 0));
+            let plan = source.load_plan(&Target::Scenario(name.clone(), 0));
             assert_eq!(plan.expect("the scenario loads").plan.scenario, *name);
         }
         selection.names
@@ -350,7 +353,7 @@ fn selected_scenarios_are_not_read_again() {
     assert!(scenarios.input_files().contains(&file));
     let name = scenarios.selection().names.remove(0);
     let mut source = scenarios.into_source(&settings).unwrap();
-    assert!(source.plan(&Target::Scenario(name, 0)).is_ok());
+    assert!(source.load_plan(&Target::Scenario(name, 0)).is_ok());
 }
 
 #[test]

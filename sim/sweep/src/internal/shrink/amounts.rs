@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use synod_scenario::units::{Count, Offset, Rate, Size, Time, Unit, parse, show};
 
-use crate::shrink::repro_file::ReproFile;
+use crate::internal::shrink::repro_file::ReproFile;
 
 /// The unit of an amount.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -8,12 +8,12 @@
 //! Under the `priorities` strategy, timer delays are not recorded as decisions, so a run that
 //! depends on them keeps its background faults.
 
-use synod_core::run::decisions;
+use synod_core::internal::run::decisions;
 use synod_scenario::choices::overrides::{DiskOpKind, MessageOverride, Override};
-use synod_scenario::plan::{Distribution, Plan};
+use synod_scenario::internal::plan::{Distribution, Plan};
 
-use crate::shrink::edits;
-use crate::shrink::search::ShrinkSearch;
+use crate::internal::shrink::edits;
+use crate::internal::shrink::search::ShrinkSearch;
 
 /// The pass is skipped for a run that needs more overrides than this.
 const OVERRIDES_MAX: usize = 1_200;

@@ -5,22 +5,25 @@
 
 use std::ops::Range;
 
-use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_scenario::choices::Strategy;
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::fault::{Fault, Partition, ReplicaTarget};
-use synod_scenario::kinds::Renumber;
-use synod_scenario::plan::{Distribution, Expectation, Plan, Step, TimedFault, Verb, When};
+use synod_scenario::internal::fault::{Fault, Partition, ReplicaTarget};
+use synod_scenario::internal::kinds::Renumber;
+use synod_scenario::internal::plan::{
+    Distribution, Expectation, Plan, Step, TimedFault, Verb, When,
+};
 
-use crate::shrink::faults::fault_mut;
-
-/// Returns the number of entries that can be removed individually: faults, steps, overrides,
+/// Returns the number of entries that can be removed individually: faults, steps, routes, overrides,
 /// branches and crash points.
 #[must_use]
 pub fn entry_count(plan: &Plan) -> usize {
+    let is_routed = |step: &&Step| matches!(step.verb, Verb::Invoke { route: Some(_), .. });
     plan.nemesis.len()
+        + plan.setup.len()
         + plan.script.len()
+        + plan.script.iter().filter(is_routed).count()
         + plan.overrides.len()
         + plan.branches.len()
         + plan.strikes.len()
@@ -36,7 +39,13 @@ pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
         !gone.contains(&(place - 1))
     };
     left.nemesis.retain(|_| stays());
-    left.script.retain(|_| stays());
+    left.setup.retain(|_| stays());
+    left.script.retain_mut(|step| {
+        if let Verb::Invoke { route, .. } = &mut step.verb {
+            route.take_if(|_| !stays());
+        }
+        stays()
+    });
     left.overrides.retain(|_| stays());
     left.branches.retain(|_| stays());
     left.strikes.retain(|_| stays());
@@ -219,15 +228,14 @@ fn without_idle(plan: &Plan) -> Plan {
     left.workload.idle.clear();
     left.workload.clients -=
         u16::try_from(idle.len()).expect("the count is at most the number of clients");
-    for place in 0..plan.faults().count() {
-        match fault_mut(&mut left, place).map(Fault::without_trigger_mut) {
-            Some(Fault::Partition(Partition::Groups(sides))) => {
+    for partition in left.faults_mut().filter_map(Fault::partition_mut) {
+        match partition {
+            Partition::Groups { sides, .. } => {
                 sides
                     .iter_mut()
                     .for_each(|side| renumber(&mut side.clients));
             }
-            Some(Fault::Partition(Partition::Cut { clients, .. })) => renumber(clients),
-            _ => {}
+            Partition::Cut { clients, .. } => renumber(clients),
         }
     }
     left
@@ -382,7 +390,12 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     left.heal.core.sort_unstable();
     left.nemesis
         .retain_mut(|timed| timed.fault.restrict(&renumber));
+    left.setup.retain_mut(|fault| fault.restrict(&renumber));
     left.script.retain_mut(|step| match &mut step.verb {
+        Verb::Invoke { route, .. } => {
+            route.take_if(|route| !route.fault.restrict(&renumber));
+            true
+        }
         Verb::Inject { fault, .. } => fault.restrict(&renumber),
         Verb::Restart(who) | Verb::Resume(who) => who.restrict(&renumber),
         Verb::Expect {
@@ -444,11 +457,9 @@ fn restrict_members(who: &mut Option<ReplicaTarget>, renumber: &Renumber<'_>) ->
 #[must_use]
 pub fn numbered_by_position(plan: &Plan) -> Plan {
     let mut left = plan.clone();
-    let places = || (1..).map(synod_adapter::ids::FaultNumber);
+    let places = || (1..).map(FaultNumber).skip(plan.setup.len());
     for (step, place) in left.script.iter_mut().zip(places()) {
-        if let Verb::Inject { number, fault, .. } = &mut step.verb
-            && !fault.definition().prepares_run()
-        {
+        if let Some((number, _)) = step.verb.fault_mut() {
             *number = place;
         }
     }
@@ -462,11 +473,26 @@ pub fn numbered_by_position(plan: &Plan) -> Plan {
     left
 }
 
+/// Returns plans in which one fault has fewer targets or less randomness.
+#[must_use]
+pub fn simpler_faults(plan: &Plan) -> Vec<Plan> {
+    let mut all = Vec::new();
+    for (place, fault) in plan.faults().enumerate() {
+        for simpler in fault.simpler() {
+            let mut left = plan.clone();
+            let fault = left.faults_mut().nth(place);
+            *fault.expect("the index is that of a fault") = simpler;
+            all.push(left);
+        }
+    }
+    all
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_scenario::fault::Side;
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::fault::Side;
+    use synod_scenario::internal::plan::samples;
 
     fn nodes(numbers: &[u8]) -> Vec<Node> {
         numbers.iter().copied().map(Node).collect()
@@ -474,7 +500,7 @@ mod tests {
 
     #[test]
     fn earlier_heal_cuts_off_later_faults() {
-        let pause = |at, hold| (at, hold, Fault::Pause(ReplicaTarget::All));
+        let pause = |at, hold| (at, hold, Fault::on("pause", ReplicaTarget::All));
         let plan = samples::with(&[pause(100, 500), pause(300, 10), pause(400, 10)]);
         let early = healed_at(&plan, Instant(400_000_000));
         let left: Vec<_> = early
@@ -489,7 +515,7 @@ mod tests {
 
     #[test]
     fn faults_move_between_the_script_and_the_nemesis() {
-        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
+        let pause = |at| (at, 50, Fault::on("pause", ReplicaTarget::All));
         let plan = samples::with(&[pause(200), pause(100), pause(300)]);
         let count = |plan: &Plan| (plan.script.len(), plan.nemesis.len());
         let [first, second, _] = &without_hold(&plan)[..] else {
@@ -513,8 +539,8 @@ mod tests {
 
         let mut scripted = first.clone();
         scripted.script[0].verb = Verb::Inject {
-            number: synod_adapter::ids::FaultNumber(1),
-            fault: Fault::Pause(ReplicaTarget::All),
+            number: FaultNumber(1),
+            fault: Fault::on("pause", ReplicaTarget::All),
             hold: Some(Span(1)),
         };
         let apart = move_faults_to_nemesis(&scripted);
@@ -533,19 +559,25 @@ mod tests {
                 replicas: vec![ReplicaTarget::Nodes(nodes(numbers))],
                 clients: Vec::new(),
             };
-            Fault::Partition(Partition::Groups(sides.map(side).into()))
+            Fault::new("partition").with(
+                "partition",
+                Partition::Groups {
+                    sides: sides.map(side).into(),
+                    is_one_way: false,
+                },
+            )
         };
         let mut plan = samples::plan(5);
         plan.heal.core = nodes(&[1, 2, 4]);
         let timed = |fault| TimedFault {
-            number: synod_adapter::ids::FaultNumber(7),
+            number: FaultNumber(7),
             at: Instant(1),
             hold: Span(1),
             fault,
         };
         let faults = [
-            Fault::Pause(ReplicaTarget::Nodes(nodes(&[1]))),
-            Fault::Pause(ReplicaTarget::Nodes(nodes(&[1, 4]))),
+            Fault::on("pause", ReplicaTarget::Nodes(nodes(&[1]))),
+            Fault::on("pause", ReplicaTarget::Nodes(nodes(&[1, 4]))),
             cut([&[1], &[2, 4]]),
             cut([&[0, 1], &[2, 4]]),
         ];
@@ -557,7 +589,7 @@ mod tests {
         assert_eq!(
             faults,
             [
-                Fault::Pause(ReplicaTarget::Nodes(nodes(&[2]))),
+                Fault::on("pause", ReplicaTarget::Nodes(nodes(&[2]))),
                 cut([&[0], &[1, 2]])
             ]
         );
@@ -578,7 +610,7 @@ mod tests {
 
     #[test]
     fn shorter_gap_moves_all_later_faults() {
-        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
+        let pause = |at| (at, 50, Fault::on("pause", ReplicaTarget::All));
         let plan = samples::with(&[pause(1000), pause(1100)]);
         let first = shorter_gaps(&plan).remove(0);
         let times: Vec<u64> = first
@@ -592,7 +624,7 @@ mod tests {
 
     #[test]
     fn entries_are_removed_by_index() {
-        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
+        let pause = |at| (at, 50, Fault::on("pause", ReplicaTarget::All));
         let plan = samples::with(&[pause(100), pause(200), pause(300)]);
         assert_eq!(entry_count(&plan), 3);
         let left = without(&plan, &(1..2));

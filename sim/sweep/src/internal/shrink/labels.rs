@@ -4,9 +4,9 @@
 //! is *free* within the range of values that still fail. An entry that turns out not to be needed
 //! is removed before labelling.
 
-use crate::shrink::amounts::{Amount, AmountUnit};
-use crate::shrink::repro_file::ReproFile;
-use crate::shrink::search::ShrinkSearch;
+use crate::internal::shrink::amounts::{Amount, AmountUnit};
+use crate::internal::shrink::repro_file::ReproFile;
+use crate::internal::shrink::search::ShrinkSearch;
 
 /// The label of a line without which the failure does not occur.
 pub const NEEDED: &str = "  # needed";

@@ -8,10 +8,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use synod_adapter::time::Instant;
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
-use crate::shrink::edits;
-use crate::shrink::search::ShrinkSearch;
+use crate::internal::shrink::edits;
+use crate::internal::shrink::search::ShrinkSearch;
 
 /// A plan with at most this many random faults is left to the other passes.
 const FEW_FAULTS: usize = 8;
@@ -102,19 +102,19 @@ fn without_start(plan: &Plan, start: Instant) -> Plan {
 
 #[cfg(test)]
 mod tests {
-    use synod_scenario::fault::{Fault, ReplicaTarget};
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+    use synod_scenario::internal::plan::samples;
 
     use super::*;
 
     #[test]
     fn cuts_remove_a_kind_the_start_or_the_end() {
-        let kinds = [Fault::Pause, Fault::Campaign];
+        let kinds = ["pause", "campaign"];
         let faults = (0..16).map(|it| {
             (
                 500 + 1000 * it,
                 50,
-                kinds[it as usize % 2](ReplicaTarget::All),
+                Fault::on(kinds[it as usize % 2], ReplicaTarget::All),
             )
         });
         let plan = edits::healed_at(

@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::fault::{Fault, MessageFault, MessageFilter, ReplicaTarget};
-use synod_scenario::plan::{Plan, TimedFault, Verb};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::plan::{Plan, TimedFault, Verb};
 
-use crate::shrink::search::ShrinkSearch;
+use crate::internal::shrink::search::ShrinkSearch;
 
 /// A plan with at most this many faults is short enough.
 const SHORT_ENOUGH_FAULTS: usize = 5;
@@ -46,19 +46,13 @@ fn replace_all_faults(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
             present.push(fault);
         }
     }
-    let losses = kinds.iter().map(|kind| Fault::Messages {
-        aim: MessageFilter {
-            from: ReplicaTarget::All,
-            to: ReplicaTarget::All,
-            kinds: vec![(*kind).to_owned()],
-            nth: None,
-        },
-        fault: MessageFault::Lose(1_000_000),
-    });
+    let lose = |kind: &&str| Fault::new("lose").with("kind", vec![(*kind).to_owned()]);
+    let losses = kinds.iter().map(lose);
     let times = plan.nemesis.iter().map(|timed| timed.at);
     let at = times.min().unwrap_or(Instant(0)).min(plan.heal.at);
     let one = |fault| {
         let mut left = plan.clone();
+        left.setup.clear();
         left.script
             .retain(|step| !matches!(step.verb, Verb::Inject { .. }));
         left.nemesis = vec![TimedFault {
@@ -93,24 +87,10 @@ fn merge_faults(plan: &Plan) -> Vec<Plan> {
 
 /// Merges two faults into one that spans both. Returns `None` if they are incompatible.
 fn merged(one: &TimedFault, other: &TimedFault) -> Option<TimedFault> {
-    let fault = match (&one.fault, &other.fault) {
-        (same, fault) if same == fault => fault.clone(),
-        (
-            Fault::Messages { aim, fault },
-            Fault::Messages {
-                aim: also,
-                fault: same,
-            },
-        ) if fault == same => Fault::Messages {
-            aim: MessageFilter {
-                from: union_of_targets(&aim.from, &also.from),
-                to: union_of_targets(&aim.to, &also.to),
-                kinds: union_of_kinds(&aim.kinds, &also.kinds),
-                nth: None,
-            },
-            fault: fault.clone(),
-        },
-        _ => return None,
+    let fault = if one.fault == other.fault {
+        one.fault.clone()
+    } else {
+        union_of_message_faults(&one.fault, &other.fault)?
     };
     let at = one.at.min(other.at);
     let end = (one.at + one.hold).max(other.at + other.hold);
@@ -120,6 +100,22 @@ fn merged(one: &TimedFault, other: &TimedFault) -> Option<TimedFault> {
         hold: end - at,
         fault,
     })
+}
+
+/// Returns a fault on the messages of both, if they are message faults that differ in nothing else.
+fn union_of_message_faults(one: &Fault, other: &Fault) -> Option<Fault> {
+    let kinds = |fault: &Fault| fault.spec.get::<Option<Vec<String>>>("kind");
+    let kinds = union_of_kinds(&kinds(one)?, &kinds(other)?);
+    let ends = |key| union_of_targets(&one.spec.get(key), &other.spec.get(key));
+    let [one, other] = [one, other].map(|fault| {
+        fault
+            .clone()
+            .with("from", ends("from"))
+            .with("to", ends("to"))
+            .with("kind", kinds.clone())
+            .with("nth", None::<u32>)
+    });
+    (one == other && one.when.is_none()).then_some(one)
 }
 
 fn union_of_targets(one: &ReplicaTarget, other: &ReplicaTarget) -> ReplicaTarget {
@@ -145,28 +141,29 @@ fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+    use crate::internal::shrink::repro_file::ReproWriter;
+    use crate::internal::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+    use synod_core::internal::run::{RunSpec, run};
     use synod_core::known_names::names;
-    use synod_core::run::{RunSpec, run};
     use synod_scenario::embedded;
-    use synod_scenario::form::Repro;
-    use synod_scenario::load::parse;
-    use synod_scenario::plan::draw::draw;
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::form::Repro;
+    use synod_scenario::internal::load::parse;
+    use synod_scenario::internal::plan::draw::draw;
+    use synod_scenario::internal::plan::samples;
 
     #[test]
     fn merged_fault_covers_both_originals() {
-        let lose = |from: &[u8], kind: &str| Fault::Messages {
-            aim: MessageFilter {
-                from: ReplicaTarget::Nodes(from.iter().copied().map(Node).collect()),
-                to: ReplicaTarget::Leader,
-                kinds: vec![kind.to_owned()],
-                nth: Some(1),
-            },
-            fault: MessageFault::Lose(1_000_000),
+        let lose = |from: &[u8], kind: &str| {
+            Fault::new("lose")
+                .with(
+                    "from",
+                    ReplicaTarget::Nodes(from.iter().copied().map(Node).collect()),
+                )
+                .with("to", ReplicaTarget::Leader)
+                .with("kind", vec![kind.to_owned()])
+                .with("nth", 1)
         };
-        let pause = Fault::Pause(ReplicaTarget::Leader);
+        let pause = Fault::on("pause", ReplicaTarget::Leader);
         let plan = samples::with(&[
             (100, 50, pause.clone()),
             (200, 50, lose(&[0], "accept")),
@@ -182,12 +179,9 @@ mod tests {
         );
         let both = &plans[1].nemesis[1];
         assert_eq!(ms(both), (200, 50));
-        let Fault::Messages { aim, .. } = &both.fault else {
-            panic!("{both:?}");
-        };
-        assert_eq!(aim.from, ReplicaTarget::Nodes(vec![Node(0), Node(2)]));
-        assert_eq!((&aim.to, aim.nth), (&ReplicaTarget::Leader, None));
-        assert_eq!(aim.kinds, ["accept", "promise"]);
+        let kinds = vec!["accept".to_owned(), "promise".to_owned()];
+        let expected = lose(&[0, 2], "").with("kind", kinds);
+        assert_eq!(both.fault, expected.with("nth", None::<u32>));
     }
 
     /// The bug lengthens the election timeout after every election. It takes either about a hundred

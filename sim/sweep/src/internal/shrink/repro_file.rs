@@ -8,14 +8,15 @@ use std::ops::Range;
 
 use synod_core::known_names::names;
 use synod_reports::record::RunRecord;
-use synod_scenario::form::Repro;
-use synod_scenario::load::parse;
+use synod_scenario::internal::form::Repro;
+use synod_scenario::internal::load::parse;
+use synod_scenario::internal::plan::Plan;
+use synod_scenario::internal::plan::draw::draw;
+use synod_scenario::internal::plan::reproducer::{to_toml, to_toml_titled};
 use synod_scenario::names::{NameCategory, Names};
-use synod_scenario::plan::Plan;
-use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::reproducer::{to_toml, to_toml_titled};
 
 /// Converts between plans and minimal reproducer files.
+#[derive(Clone)]
 pub struct ReproWriter {
     names: Names,
     repro: Repro,

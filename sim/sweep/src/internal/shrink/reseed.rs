@@ -3,10 +3,10 @@
 //! A failure that depends on chance, such as a reply that is just late enough, needs every fault
 //! that shaped the timing under its own seed. Under another seed it may need fewer.
 
-use synod_scenario::plan::Plan;
+use synod_scenario::internal::plan::Plan;
 
-use crate::shrink::edits;
-use crate::shrink::search::ShrinkSearch;
+use crate::internal::shrink::edits;
+use crate::internal::shrink::search::ShrinkSearch;
 
 /// Other seeds are tried only while the file has more lines of faults and overrides than this.
 const SHORT_ENOUGH_LINES: usize = 12;
@@ -59,12 +59,12 @@ fn under_other_seeds(plan: &Plan) -> Vec<Plan> {
 mod tests {
     use super::*;
     use synod_adapter::ids::FaultNumber;
-    use synod_scenario::fault::{Fault, ReplicaTarget};
-    use synod_scenario::plan::samples;
+    use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+    use synod_scenario::internal::plan::samples;
 
     #[test]
     fn candidates_drop_halves_then_single_entries_then_fault_numbers() {
-        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
+        let pause = |at| (at, 50, Fault::on("pause", ReplicaTarget::All));
         let mut plan = samples::with(&[pause(100), pause(200), pause(300)]);
         plan.nemesis[2].number = FaultNumber(7);
         let summary = |other: &Plan| {

@@ -11,13 +11,13 @@ use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::fingerprint::untagged;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::Strategy;
-use synod_scenario::plan::{Checks, Plan};
+use synod_scenario::internal::plan::{Checks, Plan};
 
-use crate::shrink::amounts::Amount;
-use crate::shrink::repro_file::{ReproFile, SettingPath};
-use crate::shrink::search_threads::SearchThreads;
-use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
-use crate::shrink::{edits, faults};
+use crate::internal::shrink::amounts::Amount;
+use crate::internal::shrink::edits;
+use crate::internal::shrink::repro_file::{ReproFile, SettingPath};
+use crate::internal::shrink::search_threads::SearchThreads;
+use crate::internal::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
 
 /// The maximum number of characters of the failure message in a title.
 const MESSAGE_MAX: usize = 160;
@@ -205,7 +205,7 @@ impl ShrinkSearch<'_> {
             }
             self.try_other_seeds();
             self.log_pass("other seeds");
-            self.descend(|plan, _| faults::simpler_faults(plan));
+            self.descend(|plan, _| edits::simpler_faults(plan));
             self.log_pass("faults");
             self.descend(|plan, _| edits::shorter_gaps(plan));
             self.log_pass("times");

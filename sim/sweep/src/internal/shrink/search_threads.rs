@@ -8,7 +8,7 @@ use synod_adapter::catalog;
 use synod_adapter::internal::allow_step_reuse;
 use synod_check::panics::catch_panic;
 use synod_core::internal::SteppedRun;
-use synod_core::run::{RunDetails, RunSpec, run_in_detail};
+use synod_core::internal::run::{RunDetails, RunSpec, run_in_detail};
 
 use super::trial::{Trial, target_failure};
 

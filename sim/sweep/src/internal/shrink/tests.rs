@@ -5,22 +5,22 @@ mod added_kinds;
 use std::collections::BTreeSet;
 
 use synod_adapter::time::{Instant, Span};
+use synod_core::internal::run::{RunSpec, decisions, run};
 use synod_core::known_names::names;
-use synod_core::run::{RunSpec, decisions, run};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::embedded;
-use synod_scenario::form::Repro;
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::reproducer::to_toml;
-use synod_scenario::plan::{Plan, Verb};
+use synod_scenario::internal::form::Repro;
+use synod_scenario::internal::load::parse;
+use synod_scenario::internal::plan::draw::draw;
+use synod_scenario::internal::plan::reproducer::to_toml;
+use synod_scenario::internal::plan::{Plan, Verb};
 
-use crate::shrink::decisions::deviations;
-use crate::shrink::edits;
-use crate::shrink::labels::NEEDED;
-use crate::shrink::repro_file::{ReproFile, ReproWriter};
-use crate::shrink::search::{Shrunk, shrink};
-use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
+use crate::internal::shrink::decisions::deviations;
+use crate::internal::shrink::edits;
+use crate::internal::shrink::labels::NEEDED;
+use crate::internal::shrink::repro_file::{ReproFile, ReproWriter};
+use crate::internal::shrink::search::{Shrunk, shrink};
+use crate::internal::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
 
 /// With [`BUG`], a request that is retried at a new leader is executed twice. That needs a leader
 /// change, and almost nothing else in this scenario.

@@ -14,14 +14,14 @@ use std::sync::{Mutex, PoisonError};
 use synod_adapter::catalog;
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_core::run::RunSpec;
+use synod_core::internal::run::RunSpec;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_scenario::plan::{Plan, Verb};
+use synod_scenario::internal::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::shrink::repro_file::{ReproFile, ReproWriter};
-use crate::shrink::search_threads::{self, Extent, STACK};
-use crate::shrink::trial::Trial;
+use crate::internal::shrink::repro_file::{ReproFile, ReproWriter};
+use crate::internal::shrink::search_threads::{self, Extent, STACK};
+use crate::internal::shrink::trial::Trial;
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
@@ -73,7 +73,7 @@ impl ExpectationContext {
     /// Returns the context if the run failed an expectation.
     fn of(plan: &Plan, record: &RunRecord) -> Option<Self> {
         (record.check.as_deref() == Some(EXPECTATION)).then(|| Self {
-            verbs: verbs(plan).cloned().collect(),
+            verbs: verbs(plan).collect(),
             before_heal: is_before_heal(plan, record),
         })
     }
@@ -82,14 +82,20 @@ impl ExpectationContext {
     /// it fails before the heal if the original did.
     fn is_preserved_by(&self, plan: &Plan, record: &RunRecord) -> bool {
         let mut had = self.verbs.iter();
-        verbs(plan).all(|verb| had.next() == Some(verb))
+        verbs(plan).all(|verb| had.next() == Some(&verb))
             && (!self.before_heal || is_before_heal(plan, record))
     }
 }
 
-fn verbs(plan: &Plan) -> impl Iterator<Item = &Verb> {
-    let all = plan.script.iter().map(|step| &step.verb);
-    all.filter(|verb| !matches!(verb, Verb::Inject { .. }))
+/// Returns the script's steps other than faults, without the routes, whose numbers and replicas may change.
+fn verbs(plan: &Plan) -> impl Iterator<Item = Verb> {
+    plan.script.iter().filter_map(|step| {
+        let mut verb = step.verb.clone();
+        if let Verb::Invoke { route, .. } = &mut verb {
+            *route = None;
+        }
+        verb.fault().is_none().then_some(verb)
+    })
 }
 
 /// Returns whether the run ended before the heal.

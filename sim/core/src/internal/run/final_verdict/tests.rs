@@ -1,7 +1,7 @@
 //! Tests of the rules that turn a raw verdict into the final verdict.
 
-use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::{Expectation, When, samples};
+use synod_scenario::internal::fault::ReplicaTarget;
+use synod_scenario::internal::plan::{Expectation, When, samples};
 
 use super::ExpectedFailure::{Absent, NotExpected, Occurred};
 use super::*;
@@ -49,7 +49,7 @@ fn panic_is_attributed_by_its_location() {
 #[test]
 fn escaped_panic_of_the_simulator_is_a_harness_failure() {
     let spec = RunSpec::new(samples::plan(3));
-    let decided = decide(&spec, Rerun::Skip, &mut |_| panic!("boom"));
+    let (decided, _) = decide_in_detail(&spec, Rerun::Skip, &mut |_, _| panic!("boom"));
     let record = decided.outcome.record;
     assert_eq!(record.verdict, Verdict::Panic);
     assert_eq!(Cause::of(&record), Some(Cause::HarnessPanic));

@@ -4,11 +4,11 @@ use synod_adapter::ids::Node;
 use synod_adapter::internal::test_methods;
 use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::paxos::Synod;
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
+use synod_scenario::internal::load::parse;
+use synod_scenario::internal::plan::draw::draw;
 
+use crate::internal::run::{RunSpec, run_with_checker};
 use crate::known_names::names;
-use crate::run::{RunSpec, run_with_checker};
 
 const HEAL: u64 = 3_000_000_000;
 

@@ -8,11 +8,11 @@ use synod_builtin::abd::Abd;
 use synod_builtin::paxos::Synod;
 use synod_reports::record::RunRecord;
 use synod_scenario::choices::Strategy;
-use synod_scenario::fault::{Fault, ReplicaTarget};
-use synod_scenario::plan::{OperationMix, Plan};
+use synod_scenario::internal::fault::{Fault, ReplicaTarget};
+use synod_scenario::internal::plan::{OperationMix, Plan};
 
-use crate::run::state::{Phase, Run};
-use crate::run::{RunSpec, run_with_checker};
+use crate::internal::run::state::{Phase, Run};
+use crate::internal::run::{RunSpec, run_with_checker};
 use crate::world::testing;
 
 /// The ABD register, modified to ignore clients for 1.2 s after the heal. Unless `always` is set,
@@ -159,12 +159,9 @@ fn confirmation_rerun_is_identical_up_to_the_heal() {
 fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
     let who = ReplicaTarget::Nodes(vec![Node(0)]);
     let by = Span::from_millis(200);
-    let slow = Fault::SlowCpu {
-        who: who.clone(),
-        by,
-    };
+    let slow = Fault::on("slow-cpu", who.clone()).with("by", by);
     let ppm = 1_000_000;
-    let fails = Fault::WriteFailure { who, ppm };
+    let fails = Fault::on("write-failure", who).with("rate", ppm);
     let mut late = 0;
     for seed in 0..8 {
         let mut plan = testing::with(&[(2000, 9000, slow.clone()), (2000, 9000, fails.clone())]);

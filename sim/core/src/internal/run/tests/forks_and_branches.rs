@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use synod_builtin::paxos::Synod;
 use synod_scenario::choices::Branch;
 
-use crate::run::state::Phase;
-use crate::run::*;
+use crate::internal::run::state::Phase;
+use crate::internal::run::*;
 use crate::world::testing;
 
 /// The number of events between copies. It is prime to avoid aligning with any periodic activity.

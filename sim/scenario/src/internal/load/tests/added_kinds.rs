@@ -1,7 +1,6 @@
 //! Tests of the kinds that have no released form.
 
 use super::*;
-use crate::internal::fault::Fault;
 
 #[test]
 fn mistakes_are_reported() {
@@ -51,16 +50,4 @@ fn mistakes_are_reported() {
     ] {
         assert_reports(&body, &[message]);
     }
-}
-
-#[test]
-fn released_view_of_a_nemesis_fault_changes_no_member() {
-    let nemesis = "[workload]\n[nemesis]\nevery = '1s'\n[[nemesis.fault]]\nstale-disk = 1\n";
-    let plan = draw(&load_valid(nemesis), 3);
-    let fault = &plan.nemesis[0].fault;
-    assert!(matches!(fault, Fault::Reconfigure(change) if change.selectors().count() == 0));
-    assert_eq!(fault.kind(), "stale-disk");
-    assert!(!plan.follows_membership() && !plan.uses_operator());
-    let victims = crate::internal::fault::ReplicaTarget::Nodes(plan.outside_core().collect());
-    assert_eq!(fault.target(), Some(&victims));
 }

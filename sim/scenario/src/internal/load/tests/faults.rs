@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{assert_contains, assert_reports, errors, load_valid, warnings};
-use crate::internal::fault::{Fault, Partition};
-use crate::internal::plan::Verb;
+use crate::internal::fault::Partition;
 use crate::internal::plan::draw::draw;
 
 #[test]
@@ -249,14 +248,11 @@ fn share_of_clients_is_drawn_for_the_leaders_side() {
             "shape = \"leader-in-minority\", clients = {share}"
         ));
         let plan = draw(&load_valid(&text), seed);
-        let Verb::Inject {
-            fault: Fault::Partition(Partition::Cut { clients, .. }),
-            ..
-        } = &plan.script[0].verb
+        let Partition::Cut { clients, .. } = plan.faults().next().unwrap().spec.get("partition")
         else {
             panic!("{:?}", plan.script);
         };
-        clients.clone()
+        clients
     };
     let mut halves = BTreeSet::new();
     for seed in 0..20 {
@@ -269,10 +265,7 @@ fn share_of_clients_is_drawn_for_the_leaders_side() {
     assert!(halves.len() > 3, "the half must vary by seed: {halves:?}");
     let text = body("shape = \"halves\", clients = \"all\"");
     let plan = draw(&load_valid(&text), 1);
-    let Verb::Inject {
-        fault: Fault::Partition(Partition::Groups(sides)),
-        ..
-    } = &plan.script[0].verb
+    let Partition::Groups { sides, .. } = plan.faults().next().unwrap().spec.get("partition")
     else {
         panic!("{:?}", plan.script);
     };

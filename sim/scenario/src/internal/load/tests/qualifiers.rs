@@ -1,7 +1,7 @@
 //! Tests of the keys `when` and `files` of faults.
 
 use super::*;
-use crate::internal::fault::{DiskTriggerOp, Trigger};
+use crate::internal::fault::{DiskTriggerOp, Trigger, TriggerEvent};
 use crate::internal::form::Repro;
 use crate::internal::kinds::FAULT_KEYS;
 use crate::internal::plan::reproducer::to_toml;
@@ -32,7 +32,7 @@ fn every_fault_with_a_table_takes_a_trigger_and_keeps_it_in_a_reproducer() {
         };
         let plan = load(&text.replace(&line, &triggered));
         let fault = plan.faults().next().unwrap();
-        let rename = Trigger::Disk(DiskTriggerOp::Rename, String::new());
+        let rename = TriggerEvent::Disk(DiskTriggerOp::Rename, String::new()).into();
         assert_eq!((fault.kind(), fault.trigger()), (key.name, Some(&rename)));
         assert_eq!(
             load(&to_toml(&plan, &Repro::default())),
@@ -94,9 +94,9 @@ fn every_trigger_takes_nth_and_keeps_it_in_a_reproducer() {
             assert_eq!(reloaded.script, counted.script, "{text}");
 
             let [plain, counted] = [&plain, &counted].map(|it| it.faults().next().unwrap());
-            let (trigger, nth) = counted.trigger().unwrap().split_nth();
-            assert_eq!(Some(&trigger), plain.trigger());
-            assert!((3..=5).contains(&nth), "{text}");
+            let Trigger { event, nth } = counted.trigger().unwrap();
+            assert_eq!(Some(event), plain.awaited_event());
+            assert!((3..=5).contains(nth), "{text}");
             assert_eq!(counted.file_prefix(), plain.file_prefix());
             assert_eq!(counted.message_kinds(), plain.message_kinds());
         }

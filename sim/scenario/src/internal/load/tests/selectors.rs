@@ -4,7 +4,7 @@ use crate::test_names::names;
 use synod_adapter::ids::Node;
 
 use super::{assert_contains, assert_reports, load_valid, warnings};
-use crate::internal::fault::{Fault, ReplicaTarget};
+use crate::internal::fault::ReplicaTarget;
 use crate::internal::form::Repro;
 use crate::internal::load::parse;
 use crate::internal::plan::draw::draw;
@@ -18,17 +18,8 @@ fn body(steps: &str) -> String {
 /// Returns the target of each `pause` step in the plan of `seed`.
 fn paused(text: &str, seed: u64) -> Vec<ReplicaTarget> {
     let plan = draw(&load_valid(text), seed);
-    let target = |verb: &Verb| match verb {
-        Verb::Inject {
-            fault: Fault::Pause(who),
-            ..
-        } => Some(who.clone()),
-        _ => None,
-    };
-    plan.script
-        .iter()
-        .filter_map(|step| target(&step.verb))
-        .collect()
+    let pauses = plan.faults().filter(|fault| fault.kind() == "pause");
+    pauses.map(|fault| fault.spec.get("replicas")).collect()
 }
 
 #[test]

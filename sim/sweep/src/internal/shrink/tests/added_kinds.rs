@@ -5,13 +5,13 @@ use synod_adapter::internal::test_methods;
 use synod_adapter::process::Subject;
 use synod_builtin::abd::Abd;
 use synod_builtin::paxos::Synod;
-use synod_core::run::run_with_checker;
-use synod_scenario::fault::Fault;
-use synod_scenario::model::Scenario;
+use synod_core::internal::run::run_with_checker;
+use synod_scenario::internal::fault::Fault;
+use synod_scenario::internal::model::Scenario;
 
 use super::*;
-use crate::applicability::why_inapplicable;
-use crate::source::remove_fault_kind;
+use crate::internal::applicability::why_inapplicable;
+use crate::internal::source::remove_fault_kind;
 
 const STALE_DISK: &str = "negative/stale-disk";
 const AT_A_FOLLOWER: &str = "reads/at-an-isolated-follower";
@@ -84,8 +84,11 @@ fn shrunk_file(plan: &Plan) -> String {
 #[test]
 fn shrinking_keeps_a_stale_disk_that_the_failure_needs() {
     let mut plan = plan_of(STALE_DISK, &[]);
-    let pause = Fault::Pause(synod_scenario::fault::ReplicaTarget::Nodes(vec![Node(1)]));
-    plan.nemesis = synod_scenario::plan::samples::with(&[(50, 10, pause)]).nemesis;
+    let pause = Fault::on(
+        "pause",
+        synod_scenario::internal::fault::ReplicaTarget::Nodes(vec![Node(1)]),
+    );
+    plan.nemesis = synod_scenario::internal::plan::samples::with(&[(50, 10, pause)]).nemesis;
     plan.nemesis[0].number.0 = 1001;
     let file = shrunk_file(&plan);
     assert!(
@@ -137,7 +140,7 @@ fn a_cluster_starts_at_the_version_of_its_software_on_request() {
         assert_eq!(effects_in(plan, "raise-version"), raises, "{sets:?}");
     }
     let mut fitted = scenario(STALE_DISK, &["cluster.raise-version=true"]);
-    crate::applicability::fit(&mut fitted, &Abd);
+    crate::internal::applicability::fit(&mut fitted, &Abd);
     assert!(!draw(&fitted, SEED).uses_operator());
 }
 
