@@ -57,6 +57,8 @@ pub mod panics;
 pub mod reason;
 #[doc(hidden)]
 pub mod released;
+#[cfg(test)]
+mod testing;
 pub mod trace;
 pub mod verdict;
 mod workload;

@@ -271,6 +271,8 @@ impl<One: TestOracle, Two: TestOracle> TestOracle for (One, Two) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::trace::event::{Event, Stamp};
+    use std::ops::ControlFlow;
 
     #[test]
     fn panics_are_classified_by_their_prefix() {
@@ -299,12 +301,8 @@ mod tests {
         #[derive(Clone)]
         struct FixedResult(FinalCheck);
         impl Observer for FixedResult {
-            fn on(
-                &mut self,
-                _: crate::trace::event::Stamp,
-                _: &crate::trace::event::Event<'_>,
-            ) -> std::ops::ControlFlow<()> {
-                std::ops::ControlFlow::Continue(())
+            fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
+                ControlFlow::Continue(())
             }
         }
         impl TestOracle for FixedResult {
@@ -328,13 +326,11 @@ mod tests {
         let both = |one: &FinalCheck, two: &FinalCheck| {
             (FixedResult(one.clone()), FixedResult(two.clone())).close(&[])
         };
+        let passed = FinalCheck::Passed;
         assert_eq!(both(&unknown, &failed), failed);
         assert_eq!(both(&failed, &unknown), failed);
-        assert_eq!(both(&FinalCheck::Passed, &unknown), unknown);
-        assert_eq!(both(&unknown, &FinalCheck::Passed), unknown);
-        assert_eq!(
-            both(&FinalCheck::Passed, &FinalCheck::Passed),
-            FinalCheck::Passed
-        );
+        assert_eq!(both(&passed, &unknown), unknown);
+        assert_eq!(both(&unknown, &passed), unknown);
+        assert_eq!(both(&passed, &passed), passed);
     }
 }

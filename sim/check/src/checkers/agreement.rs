@@ -110,6 +110,7 @@ impl Checker for AgreementChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::applied;
 
     #[test]
     fn equal_values_pass_and_different_values_fail() {
@@ -117,26 +118,10 @@ mod tests {
         let mut agreement = AgreementChecker::new(3);
         let mut feed = |node, fact| agreement.hear(&model, &Signal::Fact(Node(node), &fact));
         feed(0, Fact::Chosen { slot: 3, value: 7 }).unwrap();
-        feed(
-            1,
-            Fact::Applied {
-                slot: 3,
-                value: 7,
-                state: 0,
-            },
-        )
-        .unwrap();
+        feed(1, applied(3, 7, 0)).unwrap();
         feed(1, Fact::Chosen { slot: 4, value: 8 }).unwrap();
         assert_eq!(
-            feed(
-                2,
-                Fact::Applied {
-                    slot: 4,
-                    value: 7,
-                    state: 0
-                }
-            )
-            .unwrap_err(),
+            feed(2, applied(4, 7, 0)).unwrap_err(),
             "r3 committed a different value in slot 4 than r2 did earlier"
         );
         feed(

@@ -293,29 +293,14 @@ impl KeyState {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn text(text: &str) -> Text {
-        text.as_bytes().into()
-    }
+    use crate::testing::{call_on, success, text};
 
     fn call(appends: &mut AppendChecker, process: u32, action: Action) {
-        appends.invoked(
-            process,
-            &Call {
-                key: text("k"),
-                action,
-            },
-        );
+        appends.invoked(process, &call_on("k", action));
     }
 
     fn ok(appends: &mut AppendChecker, process: u32, result: Return) -> Finding {
-        appends.returned(
-            process,
-            &Outcome::Ok {
-                result,
-                place: None,
-            },
-        )
+        appends.returned(process, &success(result, None))
     }
 
     fn append(appends: &mut AppendChecker, tag: &str) {
@@ -325,11 +310,7 @@ mod tests {
 
     fn get(appends: &mut AppendChecker, value: &str) -> Finding {
         call(appends, 2, Action::Get);
-        let value = if value.is_empty() {
-            None
-        } else {
-            Some(text(value))
-        };
+        let value = (!value.is_empty()).then(|| text(value));
         ok(appends, 2, Return::Value(value))
     }
 
@@ -385,10 +366,7 @@ mod tests {
 
     #[test]
     fn late_reply_counts_as_an_acknowledgement() {
-        let done = |result| Outcome::Ok {
-            result,
-            place: None,
-        };
+        let done = |result| success(result, None);
         let mut appends = AppendChecker::default();
         call(&mut appends, 1, Action::Append(text("a;")));
         appends.returned(1, &Outcome::Unknown).unwrap();

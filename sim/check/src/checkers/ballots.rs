@@ -72,10 +72,8 @@ impl Checker for BallotChecker {
         match *signal {
             Signal::Boot(node) => replica_entry(&mut self.nodes, node)?.memory = PackedBallot::NONE,
             Signal::Durable(node, DurableRecord::Promise(ballot)) => {
-                let (seen, ballot) = (
-                    replica_entry(&mut self.nodes, node)?,
-                    PackedBallot::of(*ballot),
-                );
+                let seen = replica_entry(&mut self.nodes, node)?;
+                let ballot = PackedBallot::of(*ballot);
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.durable, ballot);
                 if ballot < before {
@@ -83,10 +81,8 @@ impl Checker for BallotChecker {
                 }
             }
             Signal::Fact(node, Fact::Recovered { promised, .. }) => {
-                let (seen, promised) = (
-                    replica_entry(&mut self.nodes, node)?,
-                    PackedBallot::of(*promised),
-                );
+                let seen = replica_entry(&mut self.nodes, node)?;
+                let promised = PackedBallot::of(*promised);
                 self.checked += 1;
                 seen.memory = promised;
                 if promised < seen.durable {
@@ -97,10 +93,8 @@ impl Checker for BallotChecker {
                 }
             }
             Signal::Fact(node, Fact::Promised(ballot)) => {
-                let (seen, ballot) = (
-                    replica_entry(&mut self.nodes, node)?,
-                    PackedBallot::of(*ballot),
-                );
+                let seen = replica_entry(&mut self.nodes, node)?;
+                let ballot = PackedBallot::of(*ballot);
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.memory, ballot);
                 if ballot < before {
@@ -108,10 +102,8 @@ impl Checker for BallotChecker {
                 }
             }
             Signal::Fact(node, Fact::Led(ballot)) => {
-                let (seen, ballot) = (
-                    replica_entry(&mut self.nodes, node)?,
-                    PackedBallot::of(*ballot),
-                );
+                let seen = replica_entry(&mut self.nodes, node)?;
+                let ballot = PackedBallot::of(*ballot);
                 self.checked += 1;
                 if ballot.owner() != node {
                     return Err(led_foreign_ballot(node, ballot));
@@ -142,6 +134,7 @@ impl Checker for BallotChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{fact, recovered, stored_promise};
     use synod_adapter::ids::Node;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
@@ -155,72 +148,31 @@ mod tests {
 
     const R1: Node = Node(0);
 
-    fn recovered(promised: (u64, u8)) -> Fact {
-        Fact::Recovered {
-            promised,
-            chosen_below: 0,
-            torn: false,
-        }
-    }
-
     #[test]
     fn only_a_restart_may_lower_an_in_memory_promise() {
-        let [high, low] = [Fact::Promised((5, 1)), Fact::Promised((5, 0))];
-        after(&[Signal::Fact(R1, &low), Signal::Fact(R1, &high)]).unwrap();
-        after(&[
-            Signal::Fact(R1, &high),
-            Signal::Boot(R1),
-            Signal::Fact(R1, &recovered((5, 0))),
-            Signal::Fact(R1, &high),
-        ])
-        .unwrap();
+        let [high, low] = [(5, 1), (5, 0)].map(|ballot| fact(R1, Fact::Promised(ballot)));
+        after(&[low, high]).unwrap();
+        after(&[high, Signal::Boot(R1), fact(R1, recovered((5, 0), 0)), high]).unwrap();
         assert_eq!(
-            after(&[Signal::Fact(R1, &high), Signal::Fact(R1, &low)]).unwrap_err(),
+            after(&[high, low]).unwrap_err(),
             "r1 lowered its promise from ballot 5.r2 to ballot 5.r1"
         );
     }
 
     #[test]
     fn a_durable_promise_is_never_forgotten() {
-        let [high, low] = [
-            DurableRecord::Promise((5, 1)),
-            DurableRecord::Promise((4, 1)),
-        ];
-        after(&[
-            Signal::Durable(R1, &low),
-            Signal::Durable(R1, &high),
-            Signal::Boot(R1),
-            Signal::Fact(R1, &recovered((5, 1))),
-        ])
-        .unwrap();
-        after(&[Signal::Durable(R1, &high), Signal::Durable(R1, &low)]).unwrap_err();
-        after(&[
-            Signal::Durable(R1, &high),
-            Signal::Boot(R1),
-            Signal::Fact(R1, &recovered((5, 0))),
-        ])
-        .unwrap_err();
+        let [high, low] = [(5, 1), (4, 1)].map(|ballot| stored_promise(R1, ballot));
+        after(&[low, high, Signal::Boot(R1), fact(R1, recovered((5, 1), 0))]).unwrap();
+        after(&[high, low]).unwrap_err();
+        after(&[high, Signal::Boot(R1), fact(R1, recovered((5, 0), 0))]).unwrap_err();
     }
 
     #[test]
     fn a_ballot_is_led_once_by_its_owner() {
-        after(&[
-            Signal::Fact(R1, &Fact::Led((1, 0))),
-            Signal::Boot(R1),
-            Signal::Fact(R1, &Fact::Led((2, 0))),
-        ])
-        .unwrap();
-        after(&[
-            Signal::Fact(R1, &Fact::Led((1, 0))),
-            Signal::Boot(R1),
-            Signal::Fact(R1, &Fact::Led((1, 0))),
-        ])
-        .unwrap_err();
-        after(&[Signal::Fact(R1, &Fact::Led((1, 1)))]).unwrap_err();
-        after(&[
-            Signal::Fact(R1, &Fact::Led((2, 0))),
-            Signal::Fact(R1, &recovered((1, 0))),
-        ])
-        .unwrap_err();
+        let led = |ballot| fact(R1, Fact::Led(ballot));
+        after(&[led((1, 0)), Signal::Boot(R1), led((2, 0))]).unwrap();
+        after(&[led((1, 0)), Signal::Boot(R1), led((1, 0))]).unwrap_err();
+        after(&[led((1, 1))]).unwrap_err();
+        after(&[led((2, 0)), fact(R1, recovered((1, 0), 0))]).unwrap_err();
     }
 }

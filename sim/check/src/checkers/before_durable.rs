@@ -197,7 +197,8 @@ impl SendAfterSyncChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_adapter::process::{DurableRecord, Promise};
+    use crate::testing::{stored_accept, stored_promise};
+    use synod_adapter::process::Promise;
 
     #[test]
     fn promise_and_accept_must_be_durable_before_they_are_sent() {
@@ -211,40 +212,20 @@ mod tests {
         let votes = |slots: &[u64]| Claim::Votes((2, 0), slots.to_vec());
         claim(&model, Claim::Nothing).unwrap();
         claim(&model, promise.clone()).unwrap_err();
-        model
-            .step(&Signal::Durable(
-                Node(0),
-                &DurableRecord::Vote {
-                    slot: 0,
-                    ballot: (2, 0),
-                    value: 7,
-                },
-            ))
-            .unwrap();
+        model.step(&stored_accept(Node(0), 0, (2, 0), 7)).unwrap();
         assert_eq!(
             claim(&model, votes(&[0])).unwrap_err(),
             "r1 acknowledged an accept for ballot 2.r1 while its durable promise was only ballot \
              0.r1"
         );
-        model
-            .step(&Signal::Durable(Node(0), &DurableRecord::Promise((2, 0))))
-            .unwrap();
+        model.step(&stored_promise(Node(0), (2, 0))).unwrap();
         claim(&model, promise).unwrap();
         claim(&model, votes(&[0])).unwrap();
         assert_eq!(
             claim(&model, votes(&[0, 1])).unwrap_err(),
             "r1 acknowledged its accept for slot 1 at ballot 2.r1 before that accept was durable"
         );
-        model
-            .step(&Signal::Durable(
-                Node(0),
-                &DurableRecord::Vote {
-                    slot: 1,
-                    ballot: (1, 0),
-                    value: 7,
-                },
-            ))
-            .unwrap();
+        model.step(&stored_accept(Node(0), 1, (1, 0), 7)).unwrap();
         claim(&model, votes(&[1])).unwrap_err();
         assert_eq!(checker.checked(), 6);
     }

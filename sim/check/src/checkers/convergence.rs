@@ -104,23 +104,13 @@ impl Checker for ConvergenceChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{applied, fact};
 
-    fn end(applied: &[(u8, u64, u64)], core: &[u8]) -> (Finding, u64) {
+    fn end(last_applied: &[(u8, u64, u64)], core: &[u8]) -> (Finding, u64) {
         let (model, mut convergence) = (ReferenceModel::new(3, false), ConvergenceChecker::new(3));
-        for &(node, slot, state) in applied {
-            convergence
-                .hear(
-                    &model,
-                    &Signal::Fact(
-                        Node(node),
-                        &Fact::Applied {
-                            slot,
-                            value: 1,
-                            state,
-                        },
-                    ),
-                )
-                .unwrap();
+        for &(node, slot, state) in last_applied {
+            let step = fact(Node(node), applied(slot, 1, state));
+            convergence.hear(&model, &step).unwrap();
         }
         let core: Vec<_> = core.iter().copied().map(Node).collect();
         (convergence.close(&model, &core), convergence.checked())
@@ -155,19 +145,8 @@ mod tests {
     fn restart_resets_the_applied_prefix() {
         let (model, mut convergence) = (ReferenceModel::new(2, false), ConvergenceChecker::new(2));
         for node in [Node(0), Node(1)] {
-            convergence
-                .hear(
-                    &model,
-                    &Signal::Fact(
-                        node,
-                        &Fact::Applied {
-                            slot: 0,
-                            value: 1,
-                            state: 1,
-                        },
-                    ),
-                )
-                .unwrap();
+            let step = fact(node, applied(0, 1, 1));
+            convergence.hear(&model, &step).unwrap();
         }
         convergence.hear(&model, &Signal::Boot(Node(1))).unwrap();
         convergence.close(&model, &[Node(0), Node(1)]).unwrap_err();

@@ -64,8 +64,8 @@ impl Checker for DurabilityChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::stored_accept;
     use synod_adapter::ids::Node;
-    use synod_adapter::process::DurableRecord;
 
     #[test]
     fn reply_needs_its_log_prefix_on_a_majority_of_disks() {
@@ -82,14 +82,7 @@ mod tests {
         };
         for (node, slot) in [(0, 0), (1, 0), (0, 2), (1, 2)] {
             model
-                .step(&Signal::Durable(
-                    Node(node),
-                    &DurableRecord::Vote {
-                        slot,
-                        ballot: (1, 0),
-                        value: 7,
-                    },
-                ))
+                .step(&stored_accept(Node(node), slot, (1, 0), 7))
                 .unwrap();
         }
         feed(&model, done(0)).unwrap();
@@ -102,16 +95,7 @@ mod tests {
         );
         feed(&model, Acknowledgement::Read { below: 2 }).unwrap_err();
         feed(&model, Acknowledgement::Registered { slot: 1 }).unwrap_err();
-        model
-            .step(&Signal::Durable(
-                Node(2),
-                &DurableRecord::Vote {
-                    slot: 1,
-                    ballot: (1, 0),
-                    value: 7,
-                },
-            ))
-            .unwrap();
+        model.step(&stored_accept(Node(2), 1, (1, 0), 7)).unwrap();
         feed(&model, done(1)).unwrap_err();
         assert_eq!(durability.checked(), 8);
     }

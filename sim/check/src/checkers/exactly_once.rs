@@ -172,30 +172,22 @@ impl ExactlyOnceChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn executed(slot: u64, index: u16, sequence: u64) -> Fact {
-        Fact::Executed {
-            slot,
-            index,
-            session: 9,
-            sequence,
-        }
-    }
+    use crate::testing::{executed, leak};
 
     #[test]
     fn request_has_one_log_position_on_all_replicas() {
         let (model, mut once) = (ReferenceModel::new(3, false), ExactlyOnceChecker::new(3));
         let mut feed = |node, fact| once.hear(&model, &Signal::Fact(Node(node), &fact));
-        feed(0, executed(4, 1, 0)).unwrap();
-        feed(0, executed(4, 2, 1)).unwrap();
-        feed(1, executed(4, 1, 0)).unwrap();
+        feed(0, executed((4, 1), (9, 0))).unwrap();
+        feed(0, executed((4, 2), (9, 1))).unwrap();
+        feed(1, executed((4, 1), (9, 0))).unwrap();
         assert_eq!(
-            feed(0, executed(7, 0, 0)).unwrap_err(),
+            feed(0, executed((7, 0), (9, 0))).unwrap_err(),
             "r1 executed request 0 of session 9 at log position 7.0, but r1 had already executed \
              it at position 4.1"
         );
-        feed(2, executed(4, 3, 1)).unwrap_err();
-        feed(2, executed(4, 3, u64::MAX)).unwrap_err();
+        feed(2, executed((4, 3), (9, 1))).unwrap_err();
+        feed(2, executed((4, 3), (9, u64::MAX))).unwrap_err();
     }
 
     #[test]
@@ -208,18 +200,16 @@ mod tests {
             index: 1,
             result: 5,
         };
-        once.hear(&model, &Signal::Fact(Node(0), &executed(4, 1, 0)))
+        let reply = |slot| Signal::Acknowledged(Node(1), leak(done(slot)));
+        once.hear(&model, &Signal::Fact(Node(0), &executed((4, 1), (9, 0))))
             .unwrap();
-        once.hear(&model, &Signal::Acknowledged(Node(1), &done(4)))
-            .unwrap();
-        once.hear(&model, &Signal::Acknowledged(Node(1), &done(5)))
-            .unwrap_err();
+        once.hear(&model, &reply(4)).unwrap();
+        once.hear(&model, &reply(5)).unwrap_err();
         assert_eq!(once.checked(), 2);
         // A reply that precedes every execution event also fixes the position.
         let mut once = ExactlyOnceChecker::new(3);
-        once.hear(&model, &Signal::Acknowledged(Node(1), &done(4)))
-            .unwrap();
-        let error = once.hear(&model, &Signal::Fact(Node(0), &executed(6, 0, 0)));
+        once.hear(&model, &reply(4)).unwrap();
+        let error = once.hear(&model, &Signal::Fact(Node(0), &executed((6, 0), (9, 0))));
         assert_eq!(
             error.unwrap_err(),
             "r1 executed request 0 of session 9 at log position 6.0, but r2 had already \

@@ -31,7 +31,7 @@ struct Lease {
 }
 
 /// Checks that a lease is exclusive.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct LeaseChecker {
     /// Whether the run has leases.
     is_active: bool,
@@ -55,12 +55,7 @@ impl Checker for LeaseChecker {
     const NEEDS: SignalMask = SignalMask::NOTICES;
 
     fn new(_: u8) -> Self {
-        Self {
-            is_active: false,
-            latest: None,
-            chosen_below: 0,
-            checked: 0,
-        }
+        Self::default()
     }
 
     fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
@@ -128,6 +123,7 @@ impl Checker for LeaseChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::stored_accept;
 
     struct Run(ReferenceModel, LeaseChecker);
 
@@ -152,13 +148,7 @@ mod tests {
 
         fn accept(&mut self, now: u64, node: u8, slot: u64, leader: u8) -> Finding {
             self.0.set_now(Instant(now));
-            let (ballot, value) = ((1, leader), 7);
-            let record = DurableRecord::Vote {
-                slot,
-                ballot,
-                value,
-            };
-            let signal = Signal::Durable(Node(node), &record);
+            let signal = stored_accept(Node(node), slot, (1, leader), 7);
             self.0.step(&signal).unwrap();
             self.1.hear(&self.0, &signal)
         }

@@ -182,7 +182,7 @@ mod tests {
 
     use super::*;
     use crate::checkers::signal::Finding;
-    use synod_linearizability::history::operation::{Call, Text};
+    use synod_linearizability::history::operation::Text;
 
     /// A process invokes an operation, completes it at a position, times out, or gets a late reply.
     #[derive(Clone, Copy)]
@@ -192,19 +192,14 @@ mod tests {
         GivenUp(u32),
         Late(u32, LogPosition),
     }
+    use crate::testing::{call_on, success};
     use Step::{Begins, Ends, GivenUp, Late};
 
     /// Returns the finding of the last step, and the number of comparisons.
     fn after(steps: &[Step]) -> (Finding, u64) {
         let (model, mut order) = (ReferenceModel::new(3, false), LogOrderChecker::new(3));
-        let call = Call {
-            key: Arc::from(*b"k"),
-            action: Action::Get,
-        };
-        let ok = |place| Outcome::Ok {
-            result: Return::Done,
-            place: Some(place),
-        };
+        let call = call_on("k", Action::Get);
+        let ok = |place| success(Return::Done, Some(place));
         let mut finding = Ok(());
         for step in steps {
             finding.unwrap();
@@ -220,23 +215,18 @@ mod tests {
         (finding, order.checked())
     }
 
+    /// Returns two operations that do not overlap, and complete at these positions.
+    fn sequential(first: LogPosition, second: LogPosition) -> [Step; 4] {
+        [Begins(1), Ends(1, first), Begins(2), Ends(2, second)]
+    }
+
     #[test]
     fn log_order_that_matches_real_time_passes() {
-        let steps = [Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, 2))];
+        let steps = sequential((4, 1), (4, 2));
         assert_eq!(after(&steps), (Ok(()), 1));
-        let steps = [
-            Begins(1),
-            Ends(1, (4, 1)),
-            Begins(2),
-            Ends(2, (4, READ_INDEX)),
-        ];
+        let steps = sequential((4, 1), (4, READ_INDEX));
         assert_eq!(after(&steps), (Ok(()), 1));
-        let read = [
-            Begins(1),
-            Ends(1, (4, READ_INDEX)),
-            Begins(2),
-            Ends(2, (4, READ_INDEX)),
-        ];
+        let read = sequential((4, READ_INDEX), (4, READ_INDEX));
         assert_eq!(after(&read), (Ok(()), 1));
     }
 
@@ -250,27 +240,17 @@ mod tests {
     fn position_before_a_completed_operation_fails() {
         let error = |steps: &[Step]| after(steps).0.unwrap_err();
         assert_eq!(
-            error(&[Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, 1))]),
+            error(&sequential((4, 1), (4, 1))),
             "real-time order violated: an operation took effect at log position 4.1, although it \
              was invoked after an operation at log position 4.1 had completed"
         );
         assert_eq!(
-            error(&[
-                Begins(1),
-                Ends(1, (4, READ_INDEX)),
-                Begins(2),
-                Ends(2, (4, 1))
-            ]),
+            error(&sequential((4, READ_INDEX), (4, 1))),
             "real-time order violated: an operation took effect at log position 4.1, although it \
              was invoked after a read of the log up to slot 4 had completed"
         );
         assert_eq!(
-            error(&[
-                Begins(1),
-                Ends(1, (4, 1)),
-                Begins(2),
-                Ends(2, (3, READ_INDEX))
-            ]),
+            error(&sequential((4, 1), (3, READ_INDEX))),
             "stale read: a read saw the log only up to slot 3, although it was invoked after an \
              operation at log position 4.1 had completed"
         );
@@ -280,24 +260,15 @@ mod tests {
     fn reply_must_not_return_a_value_from_a_later_position() {
         let model = ReferenceModel::new(3, false);
         let value: Text = Arc::from(*b"p1.1");
-        let call = |action| Call {
-            key: Arc::from(*b"k"),
-            action,
-        };
+        let call = |action| call_on("k", action);
         let after = |read: LogPosition, put_first: bool, tail: &[u8]| {
             let mut order = LogOrderChecker::new(3);
             let mut hear = |signal: Signal<'_>| order.hear(&model, &signal);
             hear(Signal::Invoked(3, &call(Action::Append(tail.into())))).unwrap();
             hear(Signal::Invoked(1, &call(Action::Put(value.clone())))).unwrap();
             hear(Signal::Invoked(2, &call(Action::Get))).unwrap();
-            let put = Outcome::Ok {
-                result: Return::Done,
-                place: Some((4, 1)),
-            };
-            let read = Outcome::Ok {
-                result: Return::Value(Some(value.clone())),
-                place: Some(read),
-            };
+            let put = success(Return::Done, Some((4, 1)));
+            let read = success(Return::Value(Some(value.clone())), Some(read));
             let (put, read) = (Signal::Returned(1, &put), Signal::Returned(2, &read));
             let (one, other) = if put_first { (put, read) } else { (read, put) };
             hear(one).unwrap();

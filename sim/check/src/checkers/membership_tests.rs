@@ -7,7 +7,7 @@ use synod_adapter::event::Event;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
 use synod_adapter::membership::{Configuration, Member};
-use synod_adapter::process::{Claim, DurableRecord, Promise, PromiseEntry, Reader, Stop};
+use synod_adapter::process::{Claim, DurableRecord, Promise, Reader, Stop};
 
 use super::agreement::AgreementChecker;
 use super::ballots::BallotChecker;
@@ -18,6 +18,7 @@ use super::proposals::ProposalChecker;
 use super::reference_model::ReferenceModel;
 use super::signal::{Finding, Signal};
 use super::stability::StabilityChecker;
+use crate::testing::{proposal, report, stored_accept};
 use crate::trace::notice::Notice;
 
 /// The value that makes r3, r4 and r5 the voters of epoch 1, and r1 a learner.
@@ -96,12 +97,8 @@ impl<C: Checker> History<C> {
     }
 
     fn accept(&mut self, nodes: &[u8], slot: u64, ballot: BallotPair, value: u64) -> Finding {
-        let accept = DurableRecord::Vote {
-            slot,
-            ballot,
-            value,
-        };
-        self.store(nodes, &accept)
+        let mut nodes = nodes.iter();
+        nodes.try_for_each(|node| self.signal(&stored_accept(Node(*node), slot, ballot, value)))
     }
 
     /// `node` stores a promise, and sends it with `accepts` to the candidate, which receives it.
@@ -111,12 +108,7 @@ impl<C: Checker> History<C> {
         ballot: BallotPair,
         accepts: &[(u64, BallotPair, u64)],
     ) -> Finding {
-        let entry = |&(slot, ballot, value): &(u64, BallotPair, u64)| PromiseEntry {
-            slot,
-            ballot,
-            value,
-            chosen: false,
-        };
+        let entry = |&(slot, ballot, value): &(u64, BallotPair, u64)| report(slot, ballot, value);
         let promise = Promise {
             ballot,
             from: self.model.chosen_below(),
@@ -130,12 +122,8 @@ impl<C: Checker> History<C> {
 
     /// Returns the finding if the owner of `ballot` were to propose `value` now.
     fn would_propose(&self, slot: u64, ballot: BallotPair, value: u64) -> Finding {
-        let claim = Claim::Proposal {
-            ballot,
-            slot,
-            value,
-        };
-        self.clone().signal(&Signal::Claim(Node(ballot.1), &claim))
+        let claim = proposal(Node(ballot.1), slot, ballot, value);
+        self.clone().signal(&claim)
     }
 
     fn format(&mut self, node: u8, is_founder: bool) {

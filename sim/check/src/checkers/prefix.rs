@@ -168,23 +168,16 @@ impl PrefixChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{applied, fact, recovered};
 
     fn run(steps: &[(u8, Option<(u64, u64)>)]) -> Finding {
         let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
         for (node, step) in steps {
             match *step {
                 None => prefix.hear(&model, &Signal::Boot(Node(*node)))?,
-                Some((slot, state)) => prefix.hear(
-                    &model,
-                    &Signal::Fact(
-                        Node(*node),
-                        &Fact::Applied {
-                            slot,
-                            value: 1,
-                            state,
-                        },
-                    ),
-                )?,
+                Some((slot, state)) => {
+                    prefix.hear(&model, &fact(Node(*node), applied(slot, 1, state)))?
+                }
             }
         }
         assert!(prefix.checked() > 0);
@@ -212,61 +205,29 @@ mod tests {
     #[test]
     fn boot_may_start_at_the_end_of_the_recovered_prefix() {
         let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
-        let recovered = Fact::Recovered {
-            promised: (0, 0),
-            chosen_below: 4,
-            torn: false,
-        };
-        prefix
-            .hear(&model, &Signal::Fact(Node(0), &recovered))
-            .unwrap();
-        prefix
-            .clone()
-            .hear(
-                &model,
-                &Signal::Fact(
-                    Node(0),
-                    &Fact::Applied {
-                        slot: 4,
-                        value: 1,
-                        state: 1,
-                    },
-                ),
-            )
-            .unwrap();
-        prefix
-            .hear(
-                &model,
-                &Signal::Fact(
-                    Node(0),
-                    &Fact::Applied {
-                        slot: 5,
-                        value: 1,
-                        state: 1,
-                    },
-                ),
-            )
-            .unwrap_err();
+        let recovery = fact(Node(0), recovered((0, 0), 4));
+        prefix.hear(&model, &recovery).unwrap();
+        let apply = |slot| fact(Node(0), applied(slot, 1, 1));
+        prefix.clone().hear(&model, &apply(4)).unwrap();
+        prefix.hear(&model, &apply(5)).unwrap_err();
     }
 
     #[test]
     fn applying_beyond_the_commit_index_fails() {
         let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
         let mut feed = |node, fact| prefix.hear(&model, &Signal::Fact(Node(node), &fact));
-        let (value, state) = (1, 1);
-        let applied = |slot| Fact::Applied { slot, value, state };
         feed(0, Fact::Decided { below: 1 }).unwrap();
         feed(0, Fact::Decided { below: 0 }).unwrap();
         for (node, slot) in [(0, 0), (1, 0), (1, 1)] {
-            feed(node, applied(slot)).unwrap();
+            feed(node, applied(slot, 1, 1)).unwrap();
         }
         assert_eq!(
-            feed(0, applied(1)).unwrap_err(),
+            feed(0, applied(1, 1, 1)).unwrap_err(),
             "r1 applied slot 1 before committing it: it had committed only the slots below 1"
         );
         // Models an engine that replays its whole log at startup, including the uncommitted tail.
         prefix.hear(&model, &Signal::Boot(Node(0))).unwrap();
-        let replayed = prefix.hear(&model, &Signal::Fact(Node(0), &applied(0)));
+        let replayed = prefix.hear(&model, &Signal::Fact(Node(0), &applied(0, 1, 1)));
         assert!(replayed.is_err_and(|message| message.contains("below 0")));
     }
 

@@ -238,6 +238,7 @@ mod tests {
 
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{report, stored_accept, stored_promise, voted};
 
     const R1: Node = Node(0);
 
@@ -268,12 +269,7 @@ mod tests {
         }
 
         fn vote(&mut self, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
-            let vote = DurableRecord::Vote {
-                slot,
-                ballot,
-                value,
-            };
-            self.hear(&Signal::Durable(Node(node), &vote))
+            self.hear(&stored_accept(Node(node), slot, ballot, value))
         }
 
         /// r1 sends a promise of 3.r3 that covers the slots from 4, or from its first report if
@@ -286,15 +282,6 @@ mod tests {
                 reports: reports.to_vec(),
             };
             self.hear(&Signal::Claim(R1, &Claim::Promise(promise)))
-        }
-    }
-
-    fn report(slot: u64, ballot: (u64, u8), value: u64) -> PromiseEntry {
-        PromiseEntry {
-            slot,
-            ballot,
-            value,
-            chosen: false,
         }
     }
 
@@ -325,20 +312,13 @@ mod tests {
         let mut fixture = Fixture::new();
         let (slot, ballot, value) = (7, (2, 0), 5);
         for node in 0..2 {
-            let promise = DurableRecord::Promise(ballot);
-            fixture
-                .hear(&Signal::Durable(Node(node), &promise))
-                .unwrap();
+            fixture.hear(&stored_promise(Node(node), ballot)).unwrap();
         }
         fixture.hear(&Signal::Fact(R1, &Fact::Led(ballot))).unwrap();
         let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
         let reports = [four, six, report(slot, ballot, value)];
         fixture.promise(None, &reports).unwrap_err();
-        let accepted = Fact::Voted {
-            slot,
-            ballot,
-            value,
-        };
+        let accepted = voted(slot, ballot, value);
         fixture.hear(&Signal::Fact(R1, &accepted)).unwrap();
         fixture.promise(None, &reports).unwrap();
         let forged = [four, six, report(slot, ballot, 6)];

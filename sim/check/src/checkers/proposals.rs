@@ -275,8 +275,9 @@ fn rank(report: &PromiseEntry) -> Rank {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{proposal, report, stored_accept, stored_promise, voted};
     use synod_adapter::fact::Fact;
-    use synod_adapter::process::{DurableRecord, Promise};
+    use synod_adapter::process::Promise;
 
     const BALLOT: (u64, u8) = (3, 0);
 
@@ -288,7 +289,7 @@ mod tests {
         /// Five replicas, of which r1 has durably promised its own ballot 3.r1.
         fn new() -> Self {
             let mut fixture = Self(ReferenceModel::new(5, true), ProposalChecker::new(5));
-            fixture.feed(&Signal::Durable(Node(0), &DurableRecord::Promise(BALLOT)));
+            fixture.feed(&stored_promise(Node(0), BALLOT));
             fixture
         }
 
@@ -305,23 +306,14 @@ mod tests {
         }
 
         fn vote(&mut self, node: u8, slot: u64, ballot: (u64, u8), value: u64) {
-            let vote = DurableRecord::Vote {
-                slot,
-                ballot,
-                value,
-            };
-            self.feed(&Signal::Durable(Node(node), &vote));
+            self.feed(&stored_accept(Node(node), slot, ballot, value));
         }
 
         /// Returns the finding if r1 were to propose `value` now.
         fn proposes(&self, slot: u64, value: u64) -> Finding {
             let mut fixture = self.clone();
-            let claim = Claim::Proposal {
-                ballot: BALLOT,
-                slot,
-                value,
-            };
-            fixture.1.hear(&fixture.0, &Signal::Claim(Node(0), &claim))
+            let claim = proposal(Node(0), slot, BALLOT, value);
+            fixture.1.hear(&fixture.0, &claim)
         }
     }
 
@@ -331,15 +323,6 @@ mod tests {
             from: 4,
             next,
             reports: reports.to_vec(),
-        }
-    }
-
-    fn report(slot: u64, ballot: (u64, u8), value: u64) -> PromiseEntry {
-        PromiseEntry {
-            slot,
-            ballot,
-            value,
-            chosen: false,
         }
     }
 
@@ -359,12 +342,8 @@ mod tests {
         fixture.proposes(8, 7).unwrap_err();
         fixture.promise(2, None, &[]);
         fixture.proposes(8, 7).unwrap();
-        let claim = Claim::Proposal {
-            ballot: (3, 1),
-            slot: 4,
-            value: 7,
-        };
-        let error = fixture.1.hear(&fixture.0, &Signal::Claim(Node(0), &claim));
+        let claim = proposal(Node(0), 4, (3, 1), 7);
+        let error = fixture.1.hear(&fixture.0, &claim);
         assert_eq!(
             error.unwrap_err(),
             "r1 proposed a value for slot 4 at ballot 3.r2, which belongs to another replica"
@@ -398,18 +377,11 @@ mod tests {
         let mut fixture = Fixture::new();
         let (slot, ballot, value) = (5, (2, 0), 7);
         for node in 1..3 {
-            fixture.feed(&Signal::Durable(
-                Node(node),
-                &DurableRecord::Promise(ballot),
-            ));
+            fixture.feed(&stored_promise(Node(node), ballot));
             fixture.promise(node, None, &[report(slot, (1, 1), 8)]);
         }
         fixture.proposes(slot, value).unwrap_err();
-        let accepted = Fact::Voted {
-            slot,
-            ballot,
-            value,
-        };
+        let accepted = voted(slot, ballot, value);
         fixture.feed(&Signal::Fact(Node(0), &Fact::Led(ballot)));
         fixture.feed(&Signal::Fact(Node(0), &accepted));
         fixture.proposes(slot, value).unwrap();
@@ -462,7 +434,7 @@ mod tests {
             below: 5,
         };
         fixture.feed(&Signal::Fact(Node(0), &repaired));
-        fixture.feed(&Signal::Durable(Node(0), &DurableRecord::Promise(BALLOT)));
+        fixture.feed(&stored_promise(Node(0), BALLOT));
         fixture.promise(1, None, &[]);
         fixture.promise(2, None, &[]);
         // The two promises are a majority only together with the leader's own report.

@@ -17,7 +17,7 @@ crate::reasons! {
 }
 
 /// Checks that a read reaches the position that its client asked for.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ReadPositionChecker {
     /// Whether the workload has such reads.
     is_active: bool,
@@ -30,10 +30,7 @@ impl Checker for ReadPositionChecker {
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
-        Self {
-            is_active: false,
-            checked: 0,
-        }
+        Self::default()
     }
 
     fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {

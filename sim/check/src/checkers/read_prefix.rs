@@ -235,10 +235,7 @@ mod tests {
 
     use super::*;
     use crate::checkers::signal::Finding;
-
-    fn text(text: &str) -> Text {
-        text.as_bytes().into()
-    }
+    use crate::testing::{success, text};
 
     /// Checks `reads`, as (position, value), against `writes`, as (action, slot if acknowledged).
     fn check(writes: &[(Action, Option<u64>)], reads: &[(u64, Option<&str>)]) -> Finding {
@@ -254,9 +251,8 @@ mod tests {
         for (process, (action, slot)) in (0..).zip(writes) {
             let (key, action) = (text("k"), action.clone());
             checker.hear(&model, &Signal::Invoked(process, &Call { key, action }))?;
-            let outcome = slot.map_or(Outcome::Unknown, |slot| Outcome::Ok {
-                result: Return::Done,
-                place: Some((slot, 0)),
+            let outcome = slot.map_or(Outcome::Unknown, |slot| {
+                success(Return::Done, Some((slot, 0)))
             });
             checker.hear(&model, &Signal::Returned(process, &outcome))?;
         }

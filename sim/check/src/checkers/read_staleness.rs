@@ -20,7 +20,7 @@ crate::reasons! {
 }
 
 /// Checks that a read is no staler than its bound.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ReadStalenessChecker {
     /// The times at which the highest slot of a completed operation rose, with that slot. `None` in a
     /// run without such reads.
@@ -34,10 +34,7 @@ impl Checker for ReadStalenessChecker {
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
-        Self {
-            completed: None,
-            checked: 0,
-        }
+        Self::default()
     }
 
     #[inline]
@@ -99,6 +96,7 @@ mod tests {
 
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::success;
     use crate::trace::weak_read::WeakRead;
 
     /// Checks a read with a bound of 50, after slot 3 was acknowledged at time 100.
@@ -114,8 +112,8 @@ mod tests {
             },
         )?;
         model.set_now(Instant(100));
-        let (result, place) = (Return::Done, Some((3, 0)));
-        checker.hear(&model, &Signal::Returned(0, &Outcome::Ok { result, place }))?;
+        let outcome = success(Return::Done, Some((3, 0)));
+        checker.hear(&model, &Signal::Returned(0, &outcome))?;
         let mode = ReadMode::Within(Span(50));
         let request = (Client(0), [].into(), mode, Instant(invoked));
         let read = WeakRead::new(request, (Node(1), below, Return::Value(None)));

@@ -165,13 +165,11 @@ fn hash(result: &Return) -> u64 {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::success;
     use synod_linearizability::history::operation::Text;
 
     fn ok(result: Return, place: (u64, u16)) -> Outcome {
-        Outcome::Ok {
-            result,
-            place: Some(place),
-        }
+        success(result, Some(place))
     }
 
     fn saw(text: &str) -> Return {

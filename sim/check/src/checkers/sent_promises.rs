@@ -166,19 +166,15 @@ impl SentPromises {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::report;
 
     fn promise(ballot: (u64, u8), from: u64, next: Option<u64>, slots: &[u64]) -> Promise {
-        let report = |slot: &u64| PromiseEntry {
-            slot: *slot,
-            ballot: (1, 0),
-            value: 7,
-            chosen: false,
-        };
+        let entry = |slot: &u64| report(*slot, (1, 0), 7);
         Promise {
             ballot,
             from,
             next,
-            reports: slots.iter().map(report).collect(),
+            reports: slots.iter().map(entry).collect(),
         }
     }
 

@@ -131,6 +131,7 @@ impl Checker for SessionOrderChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::{executed, fact, leak, success};
     use synod_adapter::ids::Node;
     use synod_linearizability::history::operation::Return;
 
@@ -169,46 +170,23 @@ mod tests {
 
     #[test]
     fn execution_follows_log_order_within_a_boot() {
-        let at = |slot, index| Fact::Executed {
-            slot,
-            index,
-            session: 1,
-            sequence: 0,
-        };
         let r1 = Node(0);
-        after(&[
-            Signal::Fact(r1, &at(0, 1)),
-            Signal::Fact(r1, &at(1, 0)),
-            Signal::Boot(r1),
-            Signal::Fact(r1, &at(0, 1)),
-        ])
-        .unwrap();
-        after(&[Signal::Fact(r1, &at(0, 1)), Signal::Fact(r1, &at(0, 1))]).unwrap_err();
-        after(&[Signal::Fact(r1, &at(0, 1)), Signal::Fact(r1, &at(0, 0))]).unwrap_err();
+        let at = |slot, index| fact(r1, executed((slot, index), (1, 0)));
+        after(&[at(0, 1), at(1, 0), Signal::Boot(r1), at(0, 1)]).unwrap();
+        after(&[at(0, 1), at(0, 1)]).unwrap_err();
+        after(&[at(0, 1), at(0, 0)]).unwrap_err();
     }
 
     #[test]
     fn operations_of_a_process_follow_program_order() {
-        let ok = |slot, index| Outcome::Ok {
-            result: Return::Done,
-            place: Some((slot, index)),
+        let ok = |process, slot, index| {
+            Signal::Returned(process, leak(success(Return::Done, Some((slot, index)))))
         };
-        let [early, read, late] = [ok(3, 1), ok(3, READ_INDEX), ok(4, 0)];
-        after(&[
-            Signal::Returned(7, &early),
-            Signal::Returned(7, &read),
-            Signal::Returned(7, &read),
-            Signal::Returned(7, &late),
-        ])
-        .unwrap();
-        after(&[
-            Signal::Returned(7, &late),
-            Signal::Returned(8, &early),
-            Signal::Returned(8, &read),
-        ])
-        .unwrap();
-        after(&[Signal::Returned(7, &early), Signal::Returned(7, &early)]).unwrap_err();
-        after(&[Signal::Returned(7, &late), Signal::Returned(7, &read)]).unwrap_err();
-        after(&[Signal::Returned(7, &read), Signal::Returned(7, &early)]).unwrap_err();
+        let [early, read, late] = [ok(7, 3, 1), ok(7, 3, READ_INDEX), ok(7, 4, 0)];
+        after(&[early, read, read, late]).unwrap();
+        after(&[late, ok(8, 3, 1), ok(8, 3, READ_INDEX)]).unwrap();
+        after(&[early, early]).unwrap_err();
+        after(&[late, read]).unwrap_err();
+        after(&[read, early]).unwrap_err();
     }
 }

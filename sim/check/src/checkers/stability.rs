@@ -140,6 +140,7 @@ impl StabilityChecker {
 mod tests {
     use super::*;
     use crate::checkers::signal::Finding;
+    use crate::testing::fact;
     use synod_adapter::ids::Node;
 
     /// Returns the finding of a run in which r1 campaigns `campaigns[i]` times in period `i`.
@@ -150,10 +151,7 @@ mod tests {
             for _ in 0..times {
                 round += 1;
                 stability
-                    .hear(
-                        &model,
-                        &Signal::Fact(Node(0), &Fact::Campaigned((round, 0))),
-                    )
+                    .hear(&model, &fact(Node(0), Fact::Campaigned((round, 0))))
                     .expect("a campaign by itself is not a violation");
             }
         };

@@ -5,8 +5,8 @@
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{Acknowledgement, Claim, DurableRecord, Promise, PromiseEntry};
-use synod_linearizability::history::operation::{Action, Call, Return, Text};
+use synod_adapter::process::{Acknowledgement, Claim, Promise, PromiseEntry};
+use synod_linearizability::history::operation::{Action, Return};
 use synod_reports::fingerprint::fingerprint;
 
 use super::agreement::AgreementChecker;
@@ -25,9 +25,10 @@ use super::reply_consistency::ReplyConsistencyChecker;
 use super::session_order::SessionOrderChecker;
 use super::signal::Signal;
 use super::stability::StabilityChecker;
+use crate::testing::{
+    self, Step, call_on, fact, leak, proposal, stored_accept, stored_promise, success, text, voted,
+};
 use crate::trace::event::Outcome;
-
-type Step = Signal<'static>;
 
 const R1: Node = Node(0);
 const R2: Node = Node(1);
@@ -70,30 +71,12 @@ fn check_model(steps: &[Step], released: &str) {
     assert_same_fingerprint(NAME, &finding.expect_err(released), released);
 }
 
-fn leak<T>(value: T) -> &'static T {
-    Box::leak(Box::new(value))
-}
-
-fn fact(node: Node, fact: Fact) -> Step {
-    Signal::Fact(node, leak(fact))
-}
-
 fn recovered(promised: BallotPair, chosen_below: u64) -> Step {
-    let recovered = Fact::Recovered {
-        promised,
-        chosen_below,
-        torn: false,
-    };
-    fact(R1, recovered)
+    fact(R1, testing::recovered(promised, chosen_below))
 }
 
 fn accepted(ballot: BallotPair) -> Step {
-    let accepted = Fact::Voted {
-        slot: 0,
-        ballot,
-        value: 7,
-    };
-    fact(R1, accepted)
+    fact(R1, voted(0, ballot, 7))
 }
 
 fn committed(node: Node, slot: u64, value: u64) -> Step {
@@ -101,44 +84,15 @@ fn committed(node: Node, slot: u64, value: u64) -> Step {
 }
 
 fn applied(node: Node, slot: u64, state: u64) -> Step {
-    let value = 8;
-    fact(node, Fact::Applied { slot, value, state })
+    fact(node, testing::applied(slot, 8, state))
 }
 
 fn executed(slot: u64, sequence: u64) -> Step {
-    let executed = Fact::Executed {
-        slot,
-        index: 0,
-        session: 9,
-        sequence,
-    };
-    fact(R1, executed)
+    fact(R1, testing::executed((slot, 0), (9, sequence)))
 }
 
 fn repaired(ballot: BallotPair, below: u64) -> Step {
     fact(R1, Fact::Repaired { ballot, below })
-}
-
-fn stored_promise(node: Node, ballot: BallotPair) -> Step {
-    Signal::Durable(node, leak(DurableRecord::Promise(ballot)))
-}
-
-fn stored_accept(node: Node, slot: u64, ballot: BallotPair, value: u64) -> Step {
-    let accept = DurableRecord::Vote {
-        slot,
-        ballot,
-        value,
-    };
-    Signal::Durable(node, leak(accept))
-}
-
-fn proposal(node: Node, slot: u64, ballot: BallotPair, value: u64) -> Step {
-    let proposal = Claim::Proposal {
-        ballot,
-        slot,
-        value,
-    };
-    Signal::Claim(node, leak(proposal))
 }
 
 /// A promise of [`TOP`] that reports slot 0 at a ballot, and as chosen or not.
@@ -172,18 +126,12 @@ fn reply(slot: u64, sequence: u64, result: u64) -> Step {
     Signal::Acknowledged(R1, leak(done))
 }
 
-fn text(text: &str) -> Text {
-    text.as_bytes().into()
-}
-
 fn invoked(process: u32, action: Action) -> Step {
-    let key = text("my key");
-    Signal::Invoked(process, leak(Call { key, action }))
+    Signal::Invoked(process, leak(call_on("my key", action)))
 }
 
 fn ok(result: Return, place: (u64, u16)) -> &'static Outcome {
-    let place = Some(place);
-    leak(Outcome::Ok { result, place })
+    leak(success(result, Some(place)))
 }
 
 fn done(process: u32, place: (u64, u16)) -> Step {
@@ -213,10 +161,7 @@ fn answers_keeps_its_fingerprints() {
         "session 9 of c1 is said to be gone, and fewer were opened than are kept",
     );
     let (done, failed) = (ok(Return::Done, (4, 1)), &Outcome::Fail);
-    let without_position = leak(Outcome::Ok {
-        result: Return::Done,
-        place: None,
-    });
+    let without_position = leak(success(Return::Done, None));
     for (first, second, released) in [
         (failed, done, "done, and it was definitely refused"),
         (done, failed, "definitely refused, and it was done"),

@@ -421,15 +421,13 @@ fn describe_result(result: &Return) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::{applied, call_on, executed, text};
     use synod_builtin::paxos::Synod;
 
     #[test]
     fn requests_and_values_are_named_by_their_operations() {
         let mut names = OperationNames::new(Some(&Synod));
-        let call = Call {
-            key: b"k1"[..].into(),
-            action: Action::Put(b"p0.1"[..].into()),
-        };
+        let call = call_on("k1", Action::Put(text("p0.1")));
         let (client, session, sequence) = (Client(1), 65_536, 7);
         names.on(&Event::Invoked {
             process: 1,
@@ -447,18 +445,8 @@ mod tests {
         assert_eq!(describe(&request), "put(k1, p0.1)");
         assert_eq!(describe(b"corrupt"), "7 bytes");
 
-        let executed = Fact::Executed {
-            slot: 3,
-            index: 0,
-            session,
-            sequence,
-        };
-        let applied = |value| Fact::Applied {
-            slot: 3,
-            value,
-            state: 0,
-        };
-        for fact in [&executed, &applied(11), &applied(12)] {
+        let executed = executed((3, 0), (session, sequence));
+        for fact in [&executed, &applied(3, 11, 0), &applied(3, 12, 0)] {
             let node = Node(2);
             names.on(&Event::Fact { node, fact });
         }

@@ -282,17 +282,13 @@ impl Display for ReplicaSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::voted;
 
     #[test]
     fn summary_shows_the_current_state() {
         let mut summaries = ReplicaSummaries::default();
         let node = Node(1);
-        let voted = |slot| Fact::Voted {
-            slot,
-            ballot: (2, 1),
-            value: 0,
-        };
-        let (led, three, four) = (Fact::Led((2, 1)), voted(3), voted(4));
+        let (led, three, four) = (Fact::Led((2, 1)), voted(3, (2, 1), 0), voted(4, (2, 1), 0));
         for event in [
             Event::Boot { node, boot: 1 },
             Event::Ready(node),

@@ -403,19 +403,12 @@ impl Observer for SpacetimeRecorder {
                 since,
                 ..
             } => RowKind::Reread(*process, *client, *since),
-            Event::Fault {
-                kind: "begins",
-                detail,
-            } => RowKind::FaultBegins(Arc::from(detail.to_string())),
-            Event::Fault {
-                kind: "ends",
-                detail,
-            } => RowKind::FaultEnds(Arc::from(detail.to_string())),
-            Event::Fault {
-                kind: "happens",
-                detail,
-            } => RowKind::FaultHappens(Arc::from(detail.to_string())),
-            Event::Fault { .. } => return ControlFlow::Continue(()),
+            Event::Fault { kind, detail } => match *kind {
+                "begins" => RowKind::FaultBegins(Arc::from(detail.to_string())),
+                "ends" => RowKind::FaultEnds(Arc::from(detail.to_string())),
+                "happens" => RowKind::FaultHappens(Arc::from(detail.to_string())),
+                _ => return ControlFlow::Continue(()),
+            },
             Event::Effect { node, kind, harm } => {
                 RowKind::Effect(kind, *node, harm.map(|harm| Arc::from(harm.to_string())))
             }

@@ -168,6 +168,7 @@ mod tests {
     use super::*;
     use crate::checkers::filter::CheckFilter;
     use crate::checkers::suite::{Checks, SuiteConfig};
+    use crate::testing::success;
     use synod_linearizability::checker::online::OnlineChecker;
 
     #[test]
@@ -182,13 +183,7 @@ mod tests {
             let mut auditor =
                 Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()), None);
             auditor.pending.push((1, Some(Text::from(&b"k"[..]))));
-            auditor.returned(
-                1,
-                &Outcome::Ok {
-                    result,
-                    place: None,
-                },
-            );
+            auditor.returned(1, &success(result, None));
             auditor.check_reads().is_none()
         };
         let answers = [Return::Value(None), Return::Done, Return::Mismatch(None)];

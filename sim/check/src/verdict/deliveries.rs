@@ -88,6 +88,7 @@ impl DeliveryCounter {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::fact_event;
     use synod_adapter::fact::Fact;
     use synod_adapter::ids::Node;
     use synod_adapter::process::Subject as _;
@@ -126,12 +127,9 @@ mod tests {
         ];
         delivered(&mut counter, &standings, 3, 1);
         let campaigned = &Fact::Campaigned((1, 0));
-        standings.on(&Event::Fact {
-            node: ONE,
-            fact: campaigned,
-        });
+        standings.on(&fact_event(ONE, campaigned));
         for (fact, times) in &steps {
-            standings.on(&Event::Fact { node: ONE, fact });
+            standings.on(&fact_event(ONE, fact));
             delivered(&mut counter, &standings, 3, *times);
         }
         standings.on(&Event::Boot { node: ONE, boot: 2 });

@@ -47,6 +47,7 @@ impl VisitedStates {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::{applied, fact_event};
     use crate::trace::event::Event;
     use synod_adapter::fact::Fact;
     use synod_adapter::ids::Node;
@@ -70,16 +71,7 @@ mod tests {
     }
 
     fn reports(node: u8, fact: &Fact) -> Event<'_> {
-        let node = Node(node);
-        Event::Fact { node, fact }
-    }
-
-    fn applied(slot: u64) -> Fact {
-        Fact::Applied {
-            slot,
-            value: 0,
-            state: 0,
-        }
+        fact_event(Node(node), fact)
     }
 
     #[test]
@@ -105,9 +97,9 @@ mod tests {
             Fact::Promised((1, 0)),
             Fact::Campaigned((1, 0)),
             Fact::Led((1, 0)),
-            applied(99),
+            applied(99, 0, 0),
         );
-        let near = applied(10);
+        let near = applied(10, 0, 0);
         let contacts = [[1, 1, 1], [0, 1, 1], [2, 2, 2]];
         let events = [
             Event::Boot { node, boot: 1 },
@@ -134,7 +126,7 @@ mod tests {
             8,
             "resuming returns to a known state"
         );
-        let few = after(&[reports(0, &applied(3)), reports(0, &applied(4))]);
+        let few = after(&[reports(0, &applied(3, 0, 0)), reports(0, &applied(4, 0, 0))]);
         assert!(
             few.hashes().is_empty(),
             "a lag of a few slots does not count"

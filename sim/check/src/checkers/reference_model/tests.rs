@@ -1,16 +1,10 @@
 //! Tests that the reference model passes legal Multi-Paxos executions and rejects illegal ones.
 
 use super::*;
+use crate::testing::{applied, proposal, recovered, stored_accept, stored_promise, voted};
 
 fn vote(model: &mut ReferenceModel, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
-    model.step(&Signal::Durable(
-        Node(node),
-        &DurableRecord::Vote {
-            slot,
-            ballot,
-            value,
-        },
-    ))
+    model.step(&stored_accept(Node(node), slot, ballot, value))
 }
 
 fn fact(model: &mut ReferenceModel, node: u8, fact: Fact) -> Finding {
@@ -18,12 +12,13 @@ fn fact(model: &mut ReferenceModel, node: u8, fact: Fact) -> Finding {
 }
 
 fn promise(model: &mut ReferenceModel, node: u8, ballot: (u64, u8)) {
-    model
-        .step(&Signal::Durable(
-            Node(node),
-            &DurableRecord::Promise(ballot),
-        ))
-        .unwrap();
+    model.step(&stored_promise(Node(node), ballot)).unwrap();
+}
+
+#[track_caller]
+fn assert_violation(finding: Finding, part: &str) {
+    let error = finding.expect_err(part);
+    assert!(error.contains(part), "{error}");
 }
 
 #[test]
@@ -47,16 +42,16 @@ fn majority_at_one_ballot_chooses_a_value() {
 fn conflicting_accepts_fail() {
     let mut model = ReferenceModel::new(3, true);
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut model.clone(), 1, 0, (1, 0), 8).unwrap_err();
-    assert!(
-        error.contains("1.r1, but a different value had been proposed at the same ballot"),
-        "{error}"
+    let finding = vote(&mut model.clone(), 1, 0, (1, 0), 8);
+    assert_violation(
+        finding,
+        "1.r1, but a different value had been proposed at the same ballot",
     );
     vote(&mut model, 1, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut model.clone(), 2, 0, (2, 2), 8).unwrap_err();
-    assert!(
-        error.contains("2.r3, but a different value was already chosen at ballot 1.r1"),
-        "{error}"
+    let finding = vote(&mut model.clone(), 2, 0, (2, 2), 8);
+    assert_violation(
+        finding,
+        "2.r3, but a different value was already chosen at ballot 1.r1",
     );
     vote(&mut model.clone(), 2, 0, (2, 2), 7).unwrap();
     vote(&mut model, 2, 0, (0, 2), 8).unwrap();
@@ -64,24 +59,15 @@ fn conflicting_accepts_fail() {
     let mut late = ReferenceModel::new(3, true);
     vote(&mut late, 2, 0, (2, 2), 8).unwrap();
     vote(&mut late, 0, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut late, 1, 0, (1, 0), 7).unwrap_err();
-    assert!(
-        error.contains("proposed at the higher ballot 2.r3"),
-        "{error}"
-    );
+    let finding = vote(&mut late, 1, 0, (1, 0), 7);
+    assert_violation(finding, "proposed at the higher ballot 2.r3");
 }
 
 #[test]
 fn proposal_counts_as_soon_as_it_is_sent() {
     let mut model = ReferenceModel::new(3, true);
-    let mut proposes = |node, slot, ballot, value| {
-        let claim = Claim::Proposal {
-            ballot,
-            slot,
-            value,
-        };
-        model.step(&Signal::Claim(Node(node), &claim))
-    };
+    let mut proposes =
+        |node, slot, ballot, value| model.step(&proposal(Node(node), slot, ballot, value));
     proposes(0, 0, (1, 0), 7).unwrap();
     proposes(0, 0, (1, 0), 7).unwrap();
     assert_eq!(
@@ -91,11 +77,8 @@ fn proposal_counts_as_soon_as_it_is_sent() {
     );
     proposes(1, 0, (2, 1), 8).unwrap();
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut model, 1, 0, (1, 0), 7).unwrap_err();
-    assert!(
-        error.contains("proposed at the higher ballot 2.r2"),
-        "{error}"
-    );
+    let finding = vote(&mut model, 1, 0, (1, 0), 7);
+    assert_violation(finding, "proposed at the higher ballot 2.r2");
     assert_eq!(model.chosen(0), Some(7));
 }
 
@@ -117,73 +100,25 @@ fn second_chosen_value_fails_even_at_a_lower_ballot() {
 #[test]
 fn instrumentation_events_must_be_legal_steps() {
     let mut model = ReferenceModel::new(3, true);
-    let error = fact(&mut model.clone(), 0, Fact::Led((1, 0))).unwrap_err();
-    assert!(error.contains("only 0 of 3 replicas"), "{error}");
+    let finding = fact(&mut model.clone(), 0, Fact::Led((1, 0)));
+    assert_violation(finding, "only 0 of 3 replicas");
     promise(&mut model, 0, (1, 0));
     promise(&mut model, 1, (1, 0));
     fact(&mut model, 0, Fact::Led((1, 0))).unwrap();
-    fact(
-        &mut model,
-        0,
-        Fact::Voted {
-            slot: 0,
-            ballot: (1, 0),
-            value: 7,
-        },
-    )
-    .unwrap();
-    let error = fact(
-        &mut model.clone(),
-        1,
-        Fact::Voted {
-            slot: 0,
-            ballot: (2, 1),
-            value: 7,
-        },
-    )
-    .unwrap_err();
-    assert!(error.contains("no replica had become leader"), "{error}");
-    let error = fact(&mut model.clone(), 0, Fact::Chosen { slot: 0, value: 7 }).unwrap_err();
-    assert!(error.contains("no quorum has it on disk"), "{error}");
+    fact(&mut model, 0, voted(0, (1, 0), 7)).unwrap();
+    let finding = fact(&mut model.clone(), 1, voted(0, (2, 1), 7));
+    assert_violation(finding, "no replica had become leader");
+    let finding = fact(&mut model.clone(), 0, Fact::Chosen { slot: 0, value: 7 });
+    assert_violation(finding, "no quorum has it on disk");
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
     vote(&mut model, 1, 0, (1, 0), 7).unwrap();
     fact(&mut model, 0, Fact::Chosen { slot: 0, value: 7 }).unwrap();
-    fact(
-        &mut model,
-        2,
-        Fact::Applied {
-            slot: 0,
-            value: 7,
-            state: 1,
-        },
-    )
-    .unwrap();
-    let error = fact(
-        &mut model,
-        2,
-        Fact::Applied {
-            slot: 0,
-            value: 8,
-            state: 1,
-        },
-    )
-    .unwrap_err();
-    assert!(
-        error.contains("slot 0, but a quorum has a different value"),
-        "{error}"
-    );
+    fact(&mut model, 2, applied(0, 7, 1)).unwrap();
+    let finding = fact(&mut model, 2, applied(0, 8, 1));
+    assert_violation(finding, "slot 0, but a quorum has a different value");
     fact(&mut model, 1, Fact::Promised((3, 2))).unwrap();
-    let error = fact(
-        &mut model,
-        1,
-        Fact::Voted {
-            slot: 1,
-            ballot: (1, 0),
-            value: 9,
-        },
-    )
-    .unwrap_err();
-    assert!(error.contains("promised the higher ballot 3.r3"), "{error}");
+    let finding = fact(&mut model, 1, voted(1, (1, 0), 9));
+    assert_violation(finding, "promised the higher ballot 3.r3");
     assert!(model.checked() > 5);
 }
 
@@ -191,11 +126,6 @@ fn instrumentation_events_must_be_legal_steps() {
 fn recovered_state_must_match_the_disks() {
     let mut model = ReferenceModel::new(3, true);
     vote(&mut model, 0, 0, (2, 0), 7).unwrap();
-    let recovered = |promised, chosen_below| Fact::Recovered {
-        promised,
-        chosen_below,
-        torn: false,
-    };
     fact(&mut model, 0, recovered((2, 0), 0)).unwrap();
     fact(&mut model, 0, recovered((1, 0), 0)).unwrap_err();
     fact(&mut model, 0, recovered((2, 0), 1)).unwrap_err();
@@ -213,19 +143,13 @@ fn repair_passes_only_if_no_chosen_value_depends_on_lost_accepts() {
         let fact = Fact::Repaired { ballot, below };
         model.step(&Signal::Fact(Node(2), &fact))
     };
-    let error = repaired(&mut model.clone(), (2, 1), 4).unwrap_err();
-    assert!(
-        error.contains("slot 4, which was chosen at ballot 1.r1"),
-        "{error}"
-    );
-    let error = repaired(&mut model.clone(), (1, 0), 5).unwrap_err();
-    assert!(
-        error.contains("may have relied on its lost accepts"),
-        "{error}"
-    );
+    let finding = repaired(&mut model.clone(), (2, 1), 4);
+    assert_violation(finding, "slot 4, which was chosen at ballot 1.r1");
+    let finding = repaired(&mut model.clone(), (1, 0), 5);
+    assert_violation(finding, "may have relied on its lost accepts");
 
-    let error = repaired(&mut model.clone(), (0, 0), 1).unwrap_err();
-    assert!(error.contains("marked slot 0 as committed"), "{error}");
+    let finding = repaired(&mut model.clone(), (0, 0), 1);
+    assert_violation(finding, "marked slot 0 as committed");
     repaired(&mut model, (0, 0), 0).unwrap();
 
     let lost = |model: &ReferenceModel, slot, ballot| {
@@ -270,11 +194,8 @@ fn interrupted_repair_counts_only_with_a_durable_snapshot() {
     let mut on_old_log = model.clone();
     restart(&mut on_old_log, None, false).unwrap();
     assert!(!lost(&on_old_log), "an abandoned repair excuses nothing");
-    let error = restart(&mut model.clone(), Some(4), false).unwrap_err();
-    assert!(
-        error.contains("slot 4, which was chosen at ballot 1.r1"),
-        "{error}"
-    );
+    let finding = restart(&mut model.clone(), Some(4), false);
+    assert_violation(finding, "slot 4, which was chosen at ballot 1.r1");
     let mut lost_only_chosen = model.clone();
     fact(&mut lost_only_chosen, 2, Fact::Repairs { is_chosen: true }).unwrap();
     restart(&mut lost_only_chosen, Some(4), false).unwrap();
@@ -285,8 +206,8 @@ fn interrupted_repair_counts_only_with_a_durable_snapshot() {
     vote(&mut lost_only_chosen, 1, 5, (1, 0), 8).unwrap();
     restart(&mut model, Some(5), false).unwrap();
     assert!(lost(&model));
-    let error = vote(&mut model, 1, 5, (1, 0), 8).unwrap_err();
-    assert!(error.contains("an accept that r3 may have lost"), "{error}");
+    let finding = vote(&mut model, 1, 5, (1, 0), 8);
+    assert_violation(finding, "an accept that r3 may have lost");
 }
 
 #[test]
@@ -299,8 +220,8 @@ fn durable_accept_below_a_promise_fails_only_after_a_restart() {
     model.step(&Signal::Ready(Node(0))).unwrap();
     vote(&mut model, 0, 0, (4, 1), 7).unwrap();
     vote(&mut model, 0, 2, (5, 0), 7).unwrap();
-    let error = vote(&mut model, 0, 2, (4, 1), 7).unwrap_err();
-    assert!(error.contains("before it restarted"), "{error}");
+    let finding = vote(&mut model, 0, 2, (4, 1), 7);
+    assert_violation(finding, "before it restarted");
 }
 
 #[test]
@@ -315,12 +236,12 @@ fn accept_that_survives_a_power_loss_may_stem_from_any_boot_since_power_on() {
     boots(&mut model, (5, 0));
     model.step(&Signal::PowerLost(Node(0))).unwrap();
     vote(&mut model, 0, 0, (3, 0), 7).unwrap();
-    let error = vote(&mut model, 0, 1, (2, 1), 7).unwrap_err();
-    assert!(error.contains("the higher ballot 3.r1"), "{error}");
+    let finding = vote(&mut model, 0, 1, (2, 1), 7);
+    assert_violation(finding, "the higher ballot 3.r1");
     boots(&mut model, (5, 0));
     model.step(&Signal::PowerLost(Node(0))).unwrap();
-    let error = vote(&mut model, 0, 2, (3, 0), 7).unwrap_err();
-    assert!(error.contains("the higher ballot 5.r1"), "{error}");
+    let finding = vote(&mut model, 0, 2, (3, 0), 7);
+    assert_violation(finding, "the higher ballot 5.r1");
 }
 
 #[test]
@@ -331,16 +252,7 @@ fn slots_applied_by_all_replicas_are_still_checked() {
             vote(&mut model, node, slot, (1, 0), slot).unwrap();
         }
         for node in 0..3 {
-            fact(
-                &mut model,
-                node,
-                Fact::Applied {
-                    slot,
-                    value: slot,
-                    state: 0,
-                },
-            )
-            .unwrap();
+            fact(&mut model, node, applied(slot, slot, 0)).unwrap();
         }
     }
     for slot in [0, 129] {
@@ -361,16 +273,11 @@ fn instrumentation_event_is_checked_but_not_trusted() {
     let mut model = ReferenceModel::new(3, false);
     let ballot = (1, 0);
     fact(&mut model, 0, Fact::Led(ballot)).unwrap();
-    let voted = |value| Fact::Voted {
-        slot: 0,
-        ballot,
-        value,
-    };
-    fact(&mut model, 1, voted(7)).unwrap();
+    fact(&mut model, 1, voted(0, ballot, 7)).unwrap();
     assert_eq!(model.tallies().proposed(0, PackedBallot::of(ballot)), None);
     vote(&mut model, 0, 0, ballot, 8).unwrap();
     assert_eq!(
-        fact(&mut model, 1, voted(7)).unwrap_err(),
+        fact(&mut model, 1, voted(0, ballot, 7)).unwrap_err(),
         "r2 accepted a value for slot 0 at ballot 1.r1, but a different value had been proposed at \
          the same ballot"
     );

@@ -1,15 +1,13 @@
 //! End-to-end tests of the suite, from encoded messages and sectors to violations.
 
-use std::sync::Arc;
-
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::Client;
 use synod_builtin::paxos::reader::SynodReader;
 use synod_builtin::paxos::reader::media::test_files;
 use synod_linearizability::history::operation::{Action, Call, Return};
-use synod_port::files::FileName;
 
 use super::*;
+use crate::testing::{applied, call_on, fact_event, leak, success, text};
 use crate::trace::event::Outcome;
 
 fn suite(checks: Checks, only: Option<&str>) -> Suite {
@@ -23,6 +21,33 @@ fn suite(checks: Checks, only: Option<&str>) -> Suite {
 
 fn on(suite: &mut Suite, event: &Event<'_>) -> ControlFlow<()> {
     suite.on(Stamp::default(), event)
+}
+
+#[track_caller]
+fn passes(suite: &mut Suite, event: &Event<'_>) {
+    assert!(on(suite, event).is_continue(), "{:?}", suite.violation());
+}
+
+/// Returns the event in which `node` commits `value` in slot 0.
+fn commit(node: Node, value: u64) -> Event<'static> {
+    fact_event(node, leak(Fact::Chosen { slot: 0, value }))
+}
+
+fn invoked(process: u32, call: &Call) -> Event<'_> {
+    Event::Invoked {
+        process,
+        client: Client(0),
+        request: (1, 0),
+        call,
+    }
+}
+
+fn returned(process: u32, outcome: &Outcome) -> Event<'_> {
+    Event::Returned {
+        process,
+        client: Client(0),
+        outcome,
+    }
 }
 
 /// Encodes a message of type `kind` for ballot 1.r1.
@@ -71,43 +96,16 @@ const FILES: [&str; 3] = ["log-00000001", "promise-a-00000001", "promise-b-00000
 /// Returns a suite in which every replica has durably promised 1.r1, and r1 is the leader.
 fn led(only: Option<&str>) -> Suite {
     let mut suite = suite(Checks::All, only);
-    let names: Vec<FileName> = FILES.iter().map(|name| test_files::name(name)).collect();
-    for node in 0..3 {
-        assert!(
-            on(
-                &mut suite,
-                &Event::Boot {
-                    node: Node(node),
-                    boot: 1
-                }
-            )
-            .is_continue()
-        );
-        assert!(
-            on(
-                &mut suite,
-                &Event::NamesSynced {
-                    node: Node(node),
-                    names: &names
-                }
-            )
-            .is_continue()
-        );
+    let names = &FILES.map(test_files::name);
+    for node in (0..3).map(Node) {
+        passes(&mut suite, &Event::Boot { node, boot: 1 });
+        passes(&mut suite, &Event::NamesSynced { node, names });
         for file in &FILES[1..] {
-            assert!(sync(&mut suite, node, file, &test_files::promise((1, 0))).is_continue());
+            assert!(sync(&mut suite, node.0, file, &test_files::promise((1, 0))).is_continue());
         }
-        assert!(on(&mut suite, &Event::Ready(Node(node))).is_continue());
+        passes(&mut suite, &Event::Ready(node));
     }
-    assert!(
-        on(
-            &mut suite,
-            &Event::Fact {
-                node: Node(0),
-                fact: &Fact::Led((1, 0))
-            }
-        )
-        .is_continue()
-    );
+    passes(&mut suite, &fact_event(Node(0), &Fact::Led((1, 0))));
     suite
 }
 
@@ -137,7 +135,7 @@ fn correct_commit_of_one_slot_passes() {
         to: peer(0),
         bytes: &promise(),
     };
-    assert!(on(&mut suite, &arrives).is_continue());
+    passes(&mut suite, &arrives);
     for node in 1..3 {
         assert!(send(&mut suite, 0, peer(node), &accept(b"value")).is_continue());
     }
@@ -148,21 +146,8 @@ fn correct_commit_of_one_slot_passes() {
     }
     assert_eq!(suite.model.chosen(0), Some(value_hash(b"value")));
     for node in 0..3 {
-        let fact = Fact::Applied {
-            slot: 0,
-            value: value_hash(b"value"),
-            state: 5,
-        };
-        assert!(
-            on(
-                &mut suite,
-                &Event::Fact {
-                    node: Node(node),
-                    fact: &fact
-                }
-            )
-            .is_continue()
-        );
+        let fact = applied(0, value_hash(b"value"), 5);
+        passes(&mut suite, &fact_event(Node(node), &fact));
     }
     assert!(send(&mut suite, 0, Endpoint::Client(Client(0)), &done()).is_continue());
     suite.close(&[Node(0), Node(1), Node(2)]);
@@ -233,22 +218,14 @@ fn false_summary_in_a_log_fails_unless_the_disk_was_corrupted() {
         kind: "bit-rot",
         harm: None,
     };
-    assert!(on(&mut corrupted, &rot).is_continue());
+    passes(&mut corrupted, &rot);
     assert!(sync(&mut corrupted, 1, FILES[0], &group).is_continue());
 }
 
 #[test]
 fn filter_enables_a_single_check() {
     let illegal = Fact::Chosen { slot: 0, value: 7 };
-    let chosen = |suite: &mut Suite, fact: &Fact| {
-        on(
-            suite,
-            &Event::Fact {
-                node: Node(0),
-                fact,
-            },
-        )
-    };
+    let chosen = |suite: &mut Suite, fact: &Fact| on(suite, &fact_event(Node(0), fact));
     let mut agreement = led(Some("agreement"));
     assert!(agreement.is_enabled("agreement") && !agreement.is_enabled("ghost"));
     assert!(chosen(&mut agreement, &illegal).is_continue());
@@ -272,136 +249,32 @@ fn black_box_mode_ignores_instrumentation_events() {
             && !suite.is_enabled("agreement")
             && suite.disk_readers.is_empty()
     );
-    assert!(
-        on(
-            &mut suite,
-            &Event::Fact {
-                node: Node(0),
-                fact: &Fact::Chosen { slot: 0, value: 7 }
-            }
-        )
-        .is_continue()
-    );
-    assert!(
-        on(
-            &mut suite,
-            &Event::Fact {
-                node: Node(1),
-                fact: &Fact::Chosen { slot: 0, value: 8 }
-            }
-        )
-        .is_continue()
-    );
-    let key: Arc<[u8]> = Arc::from(&b"k"[..]);
+    passes(&mut suite, &commit(Node(0), 7));
+    passes(&mut suite, &commit(Node(1), 8));
     let mut operation = |action, result| {
-        let call = Call {
-            key: key.clone(),
-            action,
-        };
-        assert!(
-            on(
-                &mut suite,
-                &Event::Invoked {
-                    process: 1,
-                    client: Client(0),
-                    request: (1, 0),
-                    call: &call
-                }
-            )
-            .is_continue()
-        );
-        on(
-            &mut suite,
-            &Event::Returned {
-                process: 1,
-                client: Client(0),
-                outcome: &Outcome::Ok {
-                    result,
-                    place: None,
-                },
-            },
-        )
+        let call = call_on("k", action);
+        passes(&mut suite, &invoked(1, &call));
+        on(&mut suite, &returned(1, &success(result, None)))
     };
-    assert!(operation(Action::Append(Arc::from(&b"a;"[..])), Return::Done).is_continue());
-    assert!(operation(Action::Get, Return::Value(Some(Arc::from(&b"a;a;"[..])))).is_break());
+    assert!(operation(Action::Append(text("a;")), Return::Done).is_continue());
+    assert!(operation(Action::Get, Return::Value(Some(text("a;a;")))).is_break());
     assert_eq!(suite.violation().unwrap().check, "exactly-once");
 }
 
 #[test]
 fn auditor_checks_only_client_operations() {
     let mut suite = led(None);
-    let key: Arc<[u8]> = Arc::from(&b"k"[..]);
-    let call = |action| Call {
-        key: key.clone(),
-        action,
-    };
-    let append = call(Action::Append(Arc::from(&b"a;"[..])));
-    assert!(
-        on(
-            &mut suite,
-            &Event::Invoked {
-                process: 1,
-                client: Client(0),
-                request: (1, 0),
-                call: &append
-            }
-        )
-        .is_continue()
-    );
-    let done = Outcome::Ok {
-        result: Return::Done,
-        place: Some((0, 0)),
-    };
-    assert!(
-        on(
-            &mut suite,
-            &Event::Returned {
-                process: 1,
-                client: Client(0),
-                outcome: &done
-            }
-        )
-        .is_continue()
-    );
+    let call = |action| call_on("k", action);
+    let append = call(Action::Append(text("a;")));
+    passes(&mut suite, &invoked(1, &append));
+    let done = success(Return::Done, Some((0, 0)));
+    passes(&mut suite, &returned(1, &done));
     let mut auditor = suite.auditor();
     assert!(send(&mut auditor, 1, Endpoint::Node(Node(0)), &accepted()).is_continue());
-    assert!(
-        on(
-            &mut auditor,
-            &Event::Fact {
-                node: Node(0),
-                fact: &Fact::Chosen { slot: 0, value: 7 }
-            }
-        )
-        .is_continue()
-    );
-    assert!(
-        on(
-            &mut auditor,
-            &Event::Invoked {
-                process: 2,
-                client: Client(0),
-                request: (1, 0),
-                call: &call(Action::Get)
-            }
-        )
-        .is_continue()
-    );
-    let lost = Outcome::Ok {
-        result: Return::Value(None),
-        place: None,
-    };
-    assert!(
-        on(
-            &mut auditor,
-            &Event::Returned {
-                process: 2,
-                client: Client(0),
-                outcome: &lost
-            }
-        )
-        .is_break()
-    );
+    passes(&mut auditor, &commit(Node(0), 7));
+    passes(&mut auditor, &invoked(2, &call(Action::Get)));
+    let lost = success(Return::Value(None), None);
+    assert!(on(&mut auditor, &returned(2, &lost)).is_break());
     assert_eq!(auditor.violation().unwrap().check, "exactly-once");
     assert_eq!(suite.violation(), None);
 }

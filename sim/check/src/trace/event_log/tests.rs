@@ -8,6 +8,7 @@ use synod_linearizability::history::operation::{Action, Return};
 use synod_port::files::DiskError;
 
 use super::*;
+use crate::testing::{call_on, success, text, voted};
 use crate::trace::event_record::{FaultIdentity, FaultStage, MessageContent};
 use crate::trace::line_kind::{FATES, LineKind};
 
@@ -15,10 +16,7 @@ const CLIENT: Client = Client(0);
 const NODE: Node = Node(0);
 
 fn put() -> Call {
-    Call {
-        key: b"x"[..].into(),
-        action: Action::Put(b"p0.1"[..].into()),
-    }
+    call_on("x", Action::Put(text("p0.1")))
 }
 
 /// Returns the line and the record of `event` in a log in which process 7 has invoked [`put`].
@@ -65,10 +63,7 @@ fn client_lines_carry_their_process() {
         client,
         outcome,
     };
-    let outcome = &Outcome::Ok {
-        result: Return::Done,
-        place: None,
-    };
+    let outcome = &success(Return::Done, None);
     let late = Event::Learned {
         process,
         client,
@@ -82,10 +77,7 @@ fn client_lines_carry_their_process() {
             ..put()
         },
         since: Stamp::default(),
-        outcome: &Outcome::Ok {
-            result: Return::Value(None),
-            place: None,
-        },
+        outcome: &success(Return::Value(None), None),
     };
     for (event, text) in [
         (returned(outcome), "put(x, p0.1) returns ok"),
@@ -168,11 +160,7 @@ fn fault_lines_carry_their_name_and_stage() {
 #[test]
 fn replica_lines_are_classified() {
     let (node, slot, ballot, value) = (NODE, 4, (1, 0), 7);
-    let accepted = Fact::Voted {
-        slot,
-        ballot,
-        value,
-    };
+    let accepted = voted(slot, ballot, value);
     let (committed, led) = (Fact::Chosen { slot, value }, Fact::Led(ballot));
     let fact = |fact| Event::Fact { node, fact };
     let disk_error = Event::DiskFailed {
@@ -233,11 +221,7 @@ fn messages_need_a_higher_verbosity_than_instrumentation_events() {
         time: Instant(1_500_000),
         number: 7,
     };
-    let fact = Fact::Voted {
-        slot: 3,
-        ballot: (2, 0),
-        value: 0xabcd_ef01_0000_0000,
-    };
+    let fact = voted(3, (2, 0), 0xabcd_ef01_0000_0000);
     let (from, to) = (Endpoint::Node(Node(0)), Endpoint::Client(Client(1)));
     for event in [
         Event::Fact {
