@@ -50,6 +50,13 @@ impl DecisionSource for ScriptedChoices {
     }
 }
 
+fn scripted(answers: &[u64]) -> ScriptedChoices {
+    ScriptedChoices {
+        answers: answers.to_vec(),
+        ranges: Vec::new(),
+    }
+}
+
 /// Calls `run` once for every possible sequence of decisions.
 fn for_all_decisions(mut run: impl FnMut(&mut ScriptedChoices)) {
     let mut script = ScriptedChoices::default();
@@ -123,11 +130,20 @@ fn sectors(text: &str) -> Arc<[u8]> {
 }
 
 fn write(file: &str, sector: u64, text: &str) -> DiskOp {
-    DiskOp::Write {
-        file: name(file),
-        offset: sector * SECTOR_BYTES,
-        data: sectors(text),
-    }
+    write_bytes(file, sector * SECTOR_BYTES, sectors(text))
+}
+
+fn write_bytes(file: &str, offset: u64, data: Arc<[u8]>) -> DiskOp {
+    let file = name(file);
+    DiskOp::Write { file, offset, data }
+}
+
+fn create(file: &str) -> DiskOp {
+    DiskOp::Create(name(file))
+}
+
+fn remove(file: &str) -> DiskOp {
+    DiskOp::Remove(name(file))
 }
 
 fn truncate(file: &str, length: u64) -> DiskOp {
@@ -159,6 +175,10 @@ fn sync(file: &str) -> DiskOp {
 const CAPACITY: u64 = 1 << 20;
 const NO_FAULT: FaultSite = FaultSite::no_fault(0);
 const IO: DeviceOutcome = DeviceOutcome::Fail(DiskError::Io);
+const JOURNALED: Disks = Disks {
+    journaled: true,
+    ..Disks::ANY
+};
 
 fn disk(files: &[(&str, &str)]) -> Disk {
     let files: Vec<_> = files
@@ -171,6 +191,20 @@ fn disk(files: &[(&str, &str)]) -> Disk {
 impl Disk {
     fn end(&mut self, ticket: Ticket, fate: DeviceOutcome) -> Completion {
         self.complete(ticket, fate, &mut ScriptedChoices::default(), NO_FAULT)
+    }
+
+    /// Completes an fsync or a fence, and returns the changes that became durable.
+    fn finish_sync(&mut self, ticket: Ticket) -> DurableChanges {
+        let synced = self.end(ticket, DeviceOutcome::Ok).synced;
+        synced.expect("the sync succeeded")
+    }
+
+    fn lose_power_keeping<'a>(&mut self, kept: impl Into<Survivors<'a>>) -> PowerReport {
+        self.lose_power(kept, &mut ScriptedChoices::default(), NO_FAULT)
+    }
+
+    fn content(&self, file: &str) -> Vec<u8> {
+        self.peek(name(file)).expect("the file exists")
     }
 
     fn run(&mut self, op: DiskOp) -> Result<DiskOk, DiskError> {
@@ -191,11 +225,7 @@ impl Disk {
     /// Returns the state after a power loss that keeps no unsynced change.
     fn durable(&self) -> Image {
         let mut disk = self.clone();
-        disk.lose_power(
-            UnsyncedSurvival::Nothing,
-            &mut ScriptedChoices::default(),
-            NO_FAULT,
-        );
+        disk.lose_power_keeping(UnsyncedSurvival::Nothing);
         assert_eq!(disk.visible(), image(self.durable_image()));
         disk.visible()
     }
@@ -222,6 +252,11 @@ impl Disk {
             "listed survivors must give the same states as random survivors"
         );
         outcomes
+    }
+
+    /// Returns every content of `file` that a power loss can leave.
+    fn power_loss_contents(&self, file: &str) -> Vec<String> {
+        Self::contents(self.after_power_loss(), file)
     }
 
     /// Returns the states that `crash` leaves for each subset of `items` as the survivors.

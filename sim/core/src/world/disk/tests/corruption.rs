@@ -4,6 +4,18 @@ use synod_scenario::internal::fault::SectorSelection;
 
 use super::*;
 
+impl Disk {
+    pub(super) fn corrupt_seeded(
+        &mut self,
+        spots: &SectorSelection,
+        kinds: &[CorruptionKind],
+        seed: u64,
+    ) -> Vec<CorruptedSector> {
+        let request = CorruptionRequest { spots, kinds };
+        self.corrupt(&request, &mut SeededSource::new(seed), NO_FAULT)
+    }
+}
+
 #[test]
 fn corruption_affects_only_synced_data_and_is_visible_at_once() {
     for kind in CorruptionKind::ROT
@@ -13,19 +25,12 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
         let mut disk = disk(&[("log-1", "ab"), ("promise", "c")]);
         disk.all([
             write("log-1", 1, "x"),
-            DiskOp::Create(name("log-2")),
+            create("log-2"),
             write("log-2", 0, "y"),
             sync("log-2"),
         ]);
         let before = disk.clone();
-        let hits = disk.corrupt(
-            &CorruptionRequest {
-                spots: &SectorSelection::anywhere(9).in_files("log"),
-                kinds: &[kind],
-            },
-            &mut SeededSource::new(1),
-            NO_FAULT,
-        );
+        let hits = disk.corrupt_seeded(&SectorSelection::anywhere(9).in_files("log"), &[kind], 1);
         let expected = usize::from(kind != CorruptionKind::Misdirected);
         assert_eq!(
             hits.len(),
@@ -36,7 +41,7 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
         assert_eq!((hit.file, hit.sector, hit.damage), (name("log-1"), 0, kind));
         assert_eq!(disk.corruptions(), [hit.flaw]);
         let [seen, media] = [
-            disk.peek(name("log-1")).expect("the file exists"),
+            disk.content("log-1"),
             disk.durable_image()
                 .remove(&name("log-1"))
                 .expect("the file exists"),
@@ -47,14 +52,7 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
             before.durable_image()[&name("log-1")][..SECTOR]
         );
         assert_eq!(before.corruptions(), []);
-        let again = disk.corrupt(
-            &CorruptionRequest {
-                spots: &SectorSelection::anywhere(9).in_files("log"),
-                kinds: &[kind],
-            },
-            &mut SeededSource::new(2),
-            NO_FAULT,
-        );
+        let again = disk.corrupt_seeded(&SectorSelection::anywhere(9).in_files("log"), &[kind], 2);
         assert!(again.is_empty(), "a second corruption could undo the first");
     }
 }
@@ -63,19 +61,9 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
 fn each_kind_of_corruption_changes_the_expected_bytes() {
     let differing = |kind: CorruptionKind| {
         let mut disk = disk(&[("f", "ab")]);
-        let hits = disk.corrupt(
-            &CorruptionRequest {
-                spots: &SectorSelection::anywhere(1),
-                kinds: &[kind],
-            },
-            &mut SeededSource::new(5),
-            NO_FAULT,
-        );
+        let hits = disk.corrupt_seeded(&SectorSelection::anywhere(1), &[kind], 5);
         assert_eq!(hits.len(), 1, "{kind:?}");
-        let (old, new) = (
-            sectors("ab"),
-            disk.peek(name("f")).expect("the file exists"),
-        );
+        let (old, new) = (sectors("ab"), disk.content("f"));
         let bits: u32 = old
             .iter()
             .zip(&new)
@@ -102,25 +90,14 @@ fn corruption_stays_within_the_file_length() {
         ] {
             let mut disk = disk(&[]);
             disk.all([
-                DiskOp::Create(name("f")),
-                DiskOp::Write {
-                    file: name("f"),
-                    offset: 0,
-                    data: Arc::new([7; 13]),
-                },
+                create("f"),
+                write_bytes("f", 0, Arc::new([7; 13])),
                 sync("f"),
                 DiskOp::SyncDir,
             ]);
-            let hits = disk.corrupt(
-                &CorruptionRequest {
-                    spots: &SectorSelection::anywhere(1),
-                    kinds: &[kind],
-                },
-                &mut SeededSource::new(seed),
-                NO_FAULT,
-            );
+            let hits = disk.corrupt_seeded(&SectorSelection::anywhere(1), &[kind], seed);
             assert_eq!(hits.len(), 1, "{kind:?}");
-            let seen = disk.peek(name("f")).expect("the file exists");
+            let seen = disk.content("f");
             assert_eq!(seen.len(), 13, "{kind:?}");
             assert_ne!(seen, [7; 13], "{kind:?}");
         }
@@ -131,13 +108,10 @@ fn corruption_stays_within_the_file_length() {
 fn last_written_sector_gets_noise_instead_of_zeros() {
     for seed in 0..32 {
         let mut disk = disk(&[("f", "ab")]);
-        let hits = disk.corrupt(
-            &CorruptionRequest {
-                spots: &SectorSelection::anywhere(1),
-                kinds: &[CorruptionKind::Zeroed],
-            },
-            &mut SeededSource::new(seed),
-            NO_FAULT,
+        let hits = disk.corrupt_seeded(
+            &SectorSelection::anywhere(1),
+            &[CorruptionKind::Zeroed],
+            seed,
         );
         let first = hits[0].sector == 0;
         assert_eq!(
@@ -149,9 +123,7 @@ fn last_written_sector_gets_noise_instead_of_zeros() {
             }
         );
         assert_eq!(
-            disk.peek(name("f")).expect("the file exists")[..SECTOR]
-                .iter()
-                .all(|byte| *byte == 0),
+            disk.content("f")[..SECTOR].iter().all(|byte| *byte == 0),
             first
         );
     }
@@ -160,11 +132,11 @@ fn last_written_sector_gets_noise_instead_of_zeros() {
 #[test]
 fn most_recently_persisted_sectors_are_never_zeroed() {
     let zero = |disk: &mut Disk, seed| {
-        let rot = CorruptionRequest {
-            spots: &SectorSelection::anywhere(1),
-            kinds: &[CorruptionKind::Zeroed],
-        };
-        let hits = disk.corrupt(&rot, &mut SeededSource::new(seed), NO_FAULT);
+        let hits = disk.corrupt_seeded(
+            &SectorSelection::anywhere(1),
+            &[CorruptionKind::Zeroed],
+            seed,
+        );
         (hits[0].sector, hits[0].damage == CorruptionKind::Zeroed)
     };
     let mut seen = [0; 6];
@@ -177,11 +149,7 @@ fn most_recently_persisted_sectors_are_never_zeroed() {
         let (sector, zeroed) = zero(&mut synced, seed);
         assert_eq!(zeroed, sector < 4, "{sector} is synced");
         seen[sector as usize] += 1;
-        disk.lose_power(
-            UnsyncedSurvival::Everything,
-            &mut ScriptedChoices::default(),
-            NO_FAULT,
-        );
+        disk.lose_power_keeping(UnsyncedSurvival::Everything);
         let (sector, zeroed) = zero(&mut disk, seed);
         assert_eq!(zeroed, sector < 2, "{sector} survives");
     }
@@ -191,14 +159,7 @@ fn most_recently_persisted_sectors_are_never_zeroed() {
 #[test]
 fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
     let mut disk = disk(&[("f", "a")]);
-    disk.corrupt(
-        &CorruptionRequest {
-            spots: &SectorSelection::anywhere(1),
-            kinds: &[CorruptionKind::Bit],
-        },
-        &mut SeededSource::new(1),
-        NO_FAULT,
-    );
+    disk.corrupt_seeded(&SectorSelection::anywhere(1), &[CorruptionKind::Bit], 1);
     let rotten = disk.clone();
     disk.all([write("f", 0, "b")]);
     assert_eq!(
@@ -207,24 +168,13 @@ fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
         "corruption persists until the fsync"
     );
     let mut reverted = disk.clone();
-    reverted.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    reverted.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(reverted.corruptions().len(), 1);
     disk.all([sync("f")]);
     assert_eq!(disk.corruptions(), []);
 
     let mut patched = rotten.clone();
-    patched.all([
-        DiskOp::Write {
-            file: name("f"),
-            offset: 0,
-            data: Arc::new([7; 100]),
-        },
-        sync("f"),
-    ]);
+    patched.all([write_bytes("f", 0, Arc::new([7; 100])), sync("f")]);
     assert_eq!(
         patched.corruptions().len(),
         1,
@@ -232,7 +182,7 @@ fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
     );
 
     let mut removed = rotten.clone();
-    removed.all([DiskOp::Remove(name("f"))]);
+    removed.all([remove("f")]);
     assert_eq!(
         removed.corruptions().len(),
         1,
@@ -259,11 +209,7 @@ fn unreadable_sector_fails_reads_until_it_is_fully_overwritten() {
     assert_eq!(disk.run(read("f", 500, 100)), Err(DiskError::Io));
     assert_eq!(disk.run(read("f", 512, 100)).map(|_| ()), Ok(()));
     for (offset, size) in [(0, 100), (100, 500)] {
-        let part = DiskOp::Write {
-            file: name("f"),
-            offset,
-            data: vec![7; size].into(),
-        };
+        let part = write_bytes("f", offset, vec![7; size].into());
         assert_eq!(
             disk.run(part),
             Err(DiskError::Io),
@@ -273,11 +219,7 @@ fn unreadable_sector_fails_reads_until_it_is_fully_overwritten() {
     assert_eq!(disk.visible(), files(&[]), "the file is unreadable");
     disk.all([write("f", 0, "xy")]);
     assert_eq!(disk.run(read("f", 0, 600)).map(|_| ()), Ok(()));
-    disk.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    disk.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(
         disk.run(read("f", 0, 1)),
         Err(DiskError::Io),
@@ -319,14 +261,14 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
             (name("log"), 3, CorruptionKind::Unwritten)
         );
         assert_eq!(overwritten.damage, CorruptionKind::Misdirected);
-        let mut expected = disk.peek(name("log")).expect("the file exists");
+        let mut expected = disk.content("log");
         assert_eq!(
             expected[3 * SECTOR],
             0,
             "the intended sector keeps its old content"
         );
         if overwritten.file == name("promise") {
-            expected = disk.peek(name("promise")).expect("the file exists");
+            expected = disk.content("promise");
         }
         assert_eq!(expected[overwritten.sector as usize * SECTOR], b'x');
         assert_eq!(disk.corruptions(), [missed.flaw, overwritten.flaw]);
@@ -351,12 +293,7 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     ] {
         let mut disk = disk(&[write("log", sector, "x"), sync("log"), write("log", 4, "y")]);
         let ticket = disk.submit(sync("log"));
-        let hits = disk.complete(
-            ticket,
-            DeviceOutcome::Ok,
-            &mut ScriptedChoices::default(),
-            NO_FAULT,
-        );
+        let hits = disk.end(ticket, DeviceOutcome::Ok);
         assert_eq!(hits.misdirected[0].damage, damage, "{sector}");
     }
 
@@ -373,11 +310,7 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     dead.all(second.iter().cloned());
     assert_eq!(dead.corruptions(), []);
     let mut unpowered = hidden.clone();
-    unpowered.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    unpowered.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(
         unpowered.visible(),
         files(&[("log", "abcx"), ("promise", "p")])
@@ -404,7 +337,7 @@ fn lost_disk_is_empty_and_usable() {
     );
     assert!(!disk.lose_everything(), "there was nothing left to lose");
     disk.all([
-        DiskOp::Create(name("log")),
+        create("log"),
         write("log", 0, "n"),
         sync("log"),
         DiskOp::SyncDir,
@@ -415,22 +348,12 @@ fn lost_disk_is_empty_and_usable() {
 #[test]
 fn tail_is_the_last_four_written_sectors_of_the_last_file() {
     let mut disk = disk(&[("log-1", "abcdef"), ("log-2", "abcdefg"), ("promise", "c")]);
-    disk.all([
-        DiskOp::Truncate {
-            file: name("log-2"),
-            length: 20 * 512,
-        },
-        sync("log-2"),
-    ]);
+    disk.all([truncate("log-2", 20 * 512), sync("log-2")]);
     let spots = SectorSelection {
         tail: true,
         ..SectorSelection::anywhere(9).in_files("log")
     };
-    let rot = CorruptionRequest {
-        spots: &spots,
-        kinds: &[CorruptionKind::Bit],
-    };
-    let hits = disk.corrupt(&rot, &mut SeededSource::new(1), NO_FAULT);
+    let hits = disk.corrupt_seeded(&spots, &[CorruptionKind::Bit], 1);
     let mut hit: Vec<u32> = hits.iter().map(|hit| hit.sector).collect();
     hit.sort_unstable();
     assert_eq!(hit, [3, 4, 5, 6]);
@@ -442,11 +365,11 @@ fn unused_sectors_are_occasionally_corrupted() {
     let mut unused = 0;
     for seed in 0..200 {
         let mut disk = disk(&[("f", "ab..")]);
-        let rot = CorruptionRequest {
-            spots: &SectorSelection::anywhere(1),
-            kinds: &[CorruptionKind::Bit, CorruptionKind::Unreadable],
-        };
-        let hits = disk.corrupt(&rot, &mut SeededSource::new(seed), NO_FAULT);
+        let hits = disk.corrupt_seeded(
+            &SectorSelection::anywhere(1),
+            &[CorruptionKind::Bit, CorruptionKind::Unreadable],
+            seed,
+        );
         assert_eq!(disk.corruptions(), [hits[0].flaw]);
         unused += u32::from(hits[0].sector > 1);
     }

@@ -5,11 +5,7 @@ use super::*;
 #[test]
 fn kill_leaves_completed_changes_visible_and_unsynced() {
     let mut disk = disk(&[("f", "a")]);
-    disk.all([
-        write("f", 0, "bc"),
-        DiskOp::Create(name("g")),
-        rename("f", "h"),
-    ]);
+    disk.all([write("f", 0, "bc"), create("g"), rename("f", "h")]);
     disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(disk.visible(), files(&[("g", ""), ("h", "bc")]));
     assert_eq!(disk.durable(), files(&[("f", "a")]));
@@ -21,13 +17,7 @@ fn kill_applies_any_subset_of_an_in_flight_write() {
     disk.submit(write("f", 1, "cd"));
     let contents = Disk::contents(disk.after_kill(), "f");
     assert_eq!(contents, ["ab", "abd", "ac", "acd"]);
-    let report = disk.kill(
-        &mut ScriptedChoices {
-            answers: vec![2, 1, 0],
-            ..ScriptedChoices::default()
-        },
-        NO_FAULT,
-    );
+    let report = disk.kill(&mut scripted(&[2, 1, 0]), NO_FAULT);
     assert_eq!(
         report,
         KillReport {
@@ -53,11 +43,7 @@ fn detached_write_outlives_kills_but_not_a_power_loss() {
         assert_eq!(disk.visible(), files(&[("f", "ab")]));
     }
     let mut unpowered = disk.clone();
-    unpowered.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    unpowered.lose_power_keeping(UnsyncedSurvival::Nothing);
     unpowered.apply_detached_write(ticket);
     assert_eq!(unpowered.visible(), files(&[("f", "ab")]));
     disk.apply_detached_write(ticket);
@@ -68,7 +54,7 @@ fn detached_write_outlives_kills_but_not_a_power_loss() {
 #[test]
 fn kill_applies_or_drops_other_in_flight_changes() {
     let mut disk = disk(&[("f", "ab")]);
-    disk.submit(DiskOp::Create(name("g")));
+    disk.submit(create("g"));
     disk.submit(truncate("f", SECTOR_BYTES));
     disk.submit(sync("f"));
     let all = disk.after_kill();
@@ -82,10 +68,7 @@ fn overlapping_in_flight_writes_apply_in_any_order() {
     disk.submit(write("f", 0, "b"));
     disk.submit(write("f", 0, "c"));
     assert_eq!(Disk::contents(disk.after_kill(), "f"), ["a", "b", "c"]);
-    assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
-        ["a", "b", "c"]
-    );
+    assert_eq!(disk.power_loss_contents("f"), ["a", "b", "c"]);
 }
 
 #[test]
@@ -93,13 +76,10 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
     let mut disk = disk(&[("f", "abc")]);
     disk.all([write("f", 0, "xyz")]);
     let every = ["abc", "abz", "ayc", "ayz", "xbc", "xbz", "xyc", "xyz"];
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), every);
+    assert_eq!(disk.power_loss_contents("f"), every);
     let report = disk.lose_power(
         UnsyncedSurvival::Any,
-        &mut ScriptedChoices {
-            answers: vec![3, 0, 1, 1],
-            ..ScriptedChoices::default()
-        },
+        &mut scripted(&[3, 0, 1, 1]),
         NO_FAULT,
     );
     assert_eq!(
@@ -118,7 +98,7 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
         .collect();
     assert_eq!(reported, [(1, b'y'), (2, b'z')]);
     assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
+        disk.power_loss_contents("f"),
         ["ayz"],
         "the surviving sectors are durable"
     );
@@ -134,17 +114,9 @@ fn each_file_keeps_its_own_subset() {
 #[test]
 fn power_loss_can_keep_every_change() {
     let mut disk = disk(&[("f", "a")]);
-    disk.all([
-        write("f", 0, "bc"),
-        rename("f", "g"),
-        DiskOp::Create(name("f")),
-    ]);
+    disk.all([write("f", 0, "bc"), rename("f", "g"), create("f")]);
     disk.submit(write("g", 2, "d"));
-    let report = disk.lose_power(
-        UnsyncedSurvival::Everything,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.lose_power_keeping(UnsyncedSurvival::Everything);
     assert_eq!(disk.visible(), files(&[("f", ""), ("g", "bcd")]));
     assert_eq!(
         (report.lost_sectors, report.lost_lengths, report.lost_names),
@@ -156,17 +128,9 @@ fn power_loss_can_keep_every_change() {
 fn sector_rewritten_with_equal_content_is_not_counted() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "a")]);
-    let report = disk.clone().lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.clone().lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(report.lost_sectors, 0);
-    let report = disk.lose_power(
-        UnsyncedSurvival::Everything,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.lose_power_keeping(UnsyncedSurvival::Everything);
     assert_eq!((report.kept_sectors, report.survived.len()), (0, 0));
 }
 
@@ -175,14 +139,10 @@ fn power_loss_keeps_the_old_or_the_new_length() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 1, "bc")]);
     assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
+        disk.power_loss_contents("f"),
         ["a", "a..", "a.c", "ab.", "abc"]
     );
-    let report = disk.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!((report.lost_lengths, report.lost_sectors), (1, 2));
 }
 
@@ -190,19 +150,16 @@ fn power_loss_keeps_the_old_or_the_new_length() {
 fn an_unsynced_truncation_may_be_undone() {
     let mut disk = disk(&[("f", "abc")]);
     disk.all([truncate("f", SECTOR_BYTES)]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a", "abc"]);
+    assert_eq!(disk.power_loss_contents("f"), ["a", "abc"]);
     disk.all([truncate("f", 3 * SECTOR_BYTES)]);
-    assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
-        ["a..", "a.c", "ab.", "abc"]
-    );
+    assert_eq!(disk.power_loss_contents("f"), ["a..", "a.c", "ab.", "abc"]);
     disk.all([
         truncate("f", SECTOR_BYTES),
         sync("f"),
         write("f", 2, "d"),
         sync("f"),
     ]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a.d"]);
+    assert_eq!(disk.power_loss_contents("f"), ["a.d"]);
 }
 
 #[test]
@@ -231,21 +188,10 @@ fn failed_write_applies_any_subset_of_its_sectors() {
 fn data_beyond_the_surviving_length_is_lost() {
     let mut disk = Disk::formatted(&[(name("f"), vec![b'a'; 700])], CAPACITY);
     disk.all([write("f", 1, "b")]);
-    disk.lose_power(
-        UnsyncedSurvival::Any,
-        &mut ScriptedChoices {
-            answers: vec![2, 0, 1],
-            ..ScriptedChoices::default()
-        },
-        NO_FAULT,
-    );
+    disk.lose_power(UnsyncedSurvival::Any, &mut scripted(&[2, 0, 1]), NO_FAULT);
     assert_eq!(disk.visible(), files(&[("f", "ab+188")]));
     disk.all([truncate("f", 2 * SECTOR_BYTES)]);
-    assert!(
-        disk.peek(name("f")).expect("the file exists")[700..]
-            .iter()
-            .all(|byte| *byte == 0)
-    );
+    assert!(disk.content("f")[700..].iter().all(|byte| *byte == 0));
 }
 
 #[test]
@@ -259,15 +205,8 @@ fn durably_truncated_data_never_comes_back() {
         sync("f"),
         truncate("f", 2 * SECTOR_BYTES),
     ]);
-    disk.lose_power(
-        UnsyncedSurvival::Any,
-        &mut ScriptedChoices {
-            answers: vec![2, 1, 0],
-            ..ScriptedChoices::default()
-        },
-        NO_FAULT,
-    );
-    let content = disk.peek(name("f")).expect("the file exists");
+    disk.lose_power(UnsyncedSurvival::Any, &mut scripted(&[2, 1, 0]), NO_FAULT);
+    let content = disk.content("f");
     assert_eq!(content.len(), 1024);
     assert!(
         content[512..700].iter().all(|byte| *byte == b'b')

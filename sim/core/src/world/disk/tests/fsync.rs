@@ -21,14 +21,11 @@ fn fsync_persists_the_old_version_of_a_concurrently_written_sector() {
     disk.all([write("f", 0, "b")]);
     let ticket = disk.submit(sync("f"));
     disk.all([write("f", 0, "c")]);
-    let synced = disk
-        .end(ticket, DeviceOutcome::Ok)
-        .synced
-        .expect("the fsync succeeded");
+    let synced = disk.finish_sync(ticket);
     assert_eq!(synced.sectors()[..], [(0, &*sectors("b"))]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["b", "c"]);
+    assert_eq!(disk.power_loss_contents("f"), ["b", "c"]);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
+    assert_eq!(disk.power_loss_contents("f"), ["c"]);
 }
 
 #[test]
@@ -38,9 +35,9 @@ fn fsync_persists_the_old_content_of_a_concurrently_truncated_file() {
     let ticket = disk.submit(sync("f"));
     disk.all([truncate("f", 0)]);
     disk.end(ticket, DeviceOutcome::Ok);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["", "bc"]);
+    assert_eq!(disk.power_loss_contents("f"), ["", "bc"]);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), [""]);
+    assert_eq!(disk.power_loss_contents("f"), [""]);
 }
 
 #[test]
@@ -70,14 +67,14 @@ fn failed_fsync_leaves_data_visible_but_not_durable() {
     assert_eq!(disk.visible(), files(&[("f", "xy")]));
     disk.all([sync("f")]);
     assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
+        disk.power_loss_contents("f"),
         ["ay"],
         "the next fsync covers only later writes"
     );
     let mut again = disk.clone();
     again.all([write("f", 0, "x"), sync("f")]);
     assert_eq!(
-        Disk::contents(again.after_power_loss(), "f"),
+        again.power_loss_contents("f"),
         ["xy"],
         "a rewritten sector is covered again"
     );
@@ -87,11 +84,7 @@ fn failed_fsync_leaves_data_visible_but_not_durable() {
         files(&[("f", "xy")]),
         "a kill does not reveal the loss"
     );
-    let report = disk.lose_power(
-        UnsyncedSurvival::Everything,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.lose_power_keeping(UnsyncedSurvival::Everything);
     assert_eq!((report.lost_sectors, report.torn_writes), (1, 0));
     assert_eq!(disk.visible(), files(&[("f", "ay")]));
 }
@@ -184,10 +177,10 @@ fn failed_fsync_also_marks_the_length_clean() {
     let ticket = disk.submit(sync("f"));
     disk.end(ticket, IO);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a"]);
+    assert_eq!(disk.power_loss_contents("f"), ["a"]);
     disk.all([write("f", 1, "b"), sync("f")]);
     assert_eq!(
-        Disk::contents(disk.after_power_loss(), "f"),
+        disk.power_loss_contents("f"),
         ["ab."],
         "the durable length must include a synced write"
     );
@@ -201,7 +194,7 @@ fn sector_rewritten_during_a_failed_fsync_stays_dirty() {
     disk.all([write("f", 0, "c")]);
     assert_eq!(disk.end(ticket, IO).spoiled, 0);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
+    assert_eq!(disk.power_loss_contents("f"), ["c"]);
 }
 
 #[test]
@@ -216,14 +209,14 @@ fn concurrent_fsyncs_do_not_undo_each_other() {
         disk = other.clone();
         disk.end(one, DeviceOutcome::Ok);
         disk.end(two, DeviceOutcome::Ok);
-        assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
+        assert_eq!(disk.power_loss_contents("f"), ["c"]);
     }
     let third = other.submit(sync("f"));
     other.end(second, IO);
     other.end(third, DeviceOutcome::Ok);
     other.end(first, DeviceOutcome::Ok);
     assert_eq!(
-        Disk::contents(other.after_power_loss(), "f"),
+        other.power_loss_contents("f"),
         ["bb"],
         "a concurrent fsync must not write a version that another fsync failed to write"
     );
@@ -232,43 +225,33 @@ fn concurrent_fsyncs_do_not_undo_each_other() {
 #[test]
 fn fsync_reports_its_changes_under_the_current_name() {
     let mut disk = disk(&[]);
-    disk.all([
-        DiskOp::Create(name("tmp")),
-        write("tmp", 0, "a"),
-        write("tmp", 2, "c"),
-    ]);
+    disk.all([create("tmp"), write("tmp", 0, "a"), write("tmp", 2, "c")]);
     let ticket = disk.submit(sync("tmp"));
     disk.all([rename("tmp", "log")]);
-    let synced = disk
-        .end(ticket, DeviceOutcome::Ok)
-        .synced
-        .expect("the fsync succeeded");
+    let synced = disk.finish_sync(ticket);
     assert_eq!((synced.file, synced.length()), (name("log"), Some(1536)));
     assert_eq!(
         synced.sectors()[..],
         [(0, &*sectors("a")), (2, &*sectors("c"))]
     );
     let ticket = disk.submit(sync("log"));
-    let synced = disk
-        .end(ticket, DeviceOutcome::Ok)
-        .synced
-        .expect("the fsync succeeded");
+    let synced = disk.finish_sync(ticket);
     assert_eq!((synced.sectors().len(), synced.length()), (0, None));
 }
 
 #[test]
 fn last_synced_follows_renames_and_ignores_a_reused_file_id() {
     let mut disk = disk(&[]);
-    disk.all([DiskOp::Create(name("a")), write("a", 0, "a"), sync("a")]);
+    disk.all([create("a"), write("a", 0, "a"), sync("a")]);
     assert_eq!(disk.last_synced(), Some(name("a")));
     disk.all([rename("a", "b")]);
     assert_eq!(disk.last_synced(), Some(name("b")));
-    disk.all([DiskOp::Remove(name("b")), DiskOp::SyncDir]);
-    disk.all([DiskOp::Create(name("c")), DiskOp::SyncDir]);
+    disk.all([remove("b"), DiskOp::SyncDir]);
+    disk.all([create("c"), DiskOp::SyncDir]);
     assert_eq!(disk.last_synced(), None);
     disk.all([sync("c")]);
     disk.lose_everything();
-    disk.all([DiskOp::Create(name("d"))]);
+    disk.all([create("d")]);
     assert_eq!(disk.last_synced(), None, "the disk was replaced");
 }
 
@@ -279,9 +262,9 @@ fn listed_survivors_reproduce_every_outcome_of_a_failure() {
     for op in [
         sync("f"),
         write("f", 0, "pqr"),
-        DiskOp::Create(name("g")),
+        create("g"),
         rename("f", "g"),
-        DiskOp::Remove(name("f")),
+        remove("f"),
     ] {
         let mut disk = unsynced.clone();
         let ticket = disk.submit(op);

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn file_fsync_covers_no_names_and_directory_fsync_covers_no_data() {
     let mut disk = disk(&[]);
-    disk.all([DiskOp::Create(name("f")), write("f", 0, "a"), sync("f")]);
+    disk.all([create("f"), write("f", 0, "a"), sync("f")]);
     assert_eq!(disk.durable(), files(&[]));
     disk.all([write("f", 1, "b"), DiskOp::SyncDir]);
     assert_eq!(disk.durable(), files(&[("f", "a")]));
@@ -14,8 +14,8 @@ fn file_fsync_covers_no_names_and_directory_fsync_covers_no_data() {
 #[test]
 fn directory_fsync_covers_operations_completed_before_submission() {
     let mut disk = disk(&[]);
-    disk.all([DiskOp::Create(name("a"))]);
-    let late = disk.submit(DiskOp::Create(name("b")));
+    disk.all([create("a")]);
+    let late = disk.submit(create("b"));
     let ticket = disk.submit(DiskOp::SyncDir);
     disk.end(late, DeviceOutcome::Ok);
     assert_eq!(disk.end(ticket, DeviceOutcome::Ok).result, Ok(DiskOk::Done));
@@ -25,7 +25,7 @@ fn directory_fsync_covers_operations_completed_before_submission() {
 #[test]
 fn failed_directory_fsync_can_be_retried() {
     let mut disk = disk(&[]);
-    disk.all([DiskOp::Create(name("a"))]);
+    disk.all([create("a")]);
     let ticket = disk.submit(DiskOp::SyncDir);
     assert_eq!(disk.end(ticket, IO).result, Err(DiskError::Io));
     assert_eq!(disk.durable(), files(&[]));
@@ -42,11 +42,7 @@ fn each_rename_is_atomic() {
         disk.after_power_loss(),
         BTreeSet::from([before, after.clone()])
     );
-    let report = disk.clone().lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = disk.clone().lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(
         (report.lost_names, report.returned_names),
         (1, 2),
@@ -60,7 +56,7 @@ fn each_rename_is_atomic() {
 fn renamed_new_file_survives_with_at_most_one_name() {
     let mut disk = disk(&[]);
     disk.all([
-        DiskOp::Create(name("tmp")),
+        create("tmp"),
         write("tmp", 0, "a"),
         sync("tmp"),
         rename("tmp", "log"),
@@ -78,17 +74,13 @@ fn renamed_new_file_survives_with_at_most_one_name() {
 #[test]
 fn a_removed_file_may_come_back() {
     let mut disk = disk(&[("f", "a")]);
-    disk.all([DiskOp::Remove(name("f"))]);
+    disk.all([remove("f")]);
     assert_eq!(
         disk.after_power_loss(),
         BTreeSet::from([files(&[]), files(&[("f", "a")])])
     );
     let mut back = disk.clone();
-    let report = back.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    let report = back.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!((report.lost_names, report.returned_names), (1, 1));
     assert_eq!(back.used_bytes(), 2 * SECTOR_BYTES);
     disk.all([DiskOp::SyncDir]);
@@ -106,7 +98,7 @@ fn a_file_that_was_not_removed_is_never_without_a_name() {
         rename("a", "tmp"),
         rename("b", "a"),
         rename("tmp", "b"),
-        DiskOp::Create(name("tmp")),
+        create("tmp"),
     ]);
     for outcome in disk.after_power_loss() {
         let contents: BTreeSet<&str> = outcome
@@ -121,19 +113,15 @@ fn a_file_that_was_not_removed_is_never_without_a_name() {
 #[test]
 fn name_lost_in_a_power_loss_is_not_found() {
     let mut disk = disk(&[]);
-    disk.all([DiskOp::Create(name("f")), write("f", 0, "a")]);
-    disk.lose_power(
-        UnsyncedSurvival::Nothing,
-        &mut ScriptedChoices::default(),
-        NO_FAULT,
-    );
+    disk.all([create("f"), write("f", 0, "a")]);
+    disk.lose_power_keeping(UnsyncedSurvival::Nothing);
     assert_eq!(disk.run(write("f", 0, "b")), Err(DiskError::NotFound));
 }
 
 #[test]
 fn fsync_of_a_subdirectory_covers_only_its_names() {
     let mut disk = disk(&[]);
-    disk.all(["a", "b@x", "c@y"].map(|it| DiskOp::Create(name(it))));
+    disk.all(["a", "b@x", "c@y"].map(create));
     disk.all([sync("@x")]);
     assert_eq!(disk.durable(), files(&[("b@x", "")]));
     disk.all([sync("@")]);
@@ -144,11 +132,7 @@ fn fsync_of_a_subdirectory_covers_only_its_names() {
 fn rename_between_subdirectories_is_durable_with_either_and_leaves_one_name() {
     for directory in ["@x", "@y"] {
         let mut disk = disk(&[]);
-        disk.all([
-            DiskOp::Create(name("a@x")),
-            rename("a@x", "b@y"),
-            sync(directory),
-        ]);
+        disk.all([create("a@x"), rename("a@x", "b@y"), sync(directory)]);
         assert_eq!(
             disk.after_power_loss(),
             BTreeSet::from([files(&[("b@y", "")])])
@@ -159,10 +143,7 @@ fn rename_between_subdirectories_is_durable_with_either_and_leaves_one_name() {
 #[test]
 fn with_a_journal_an_fsync_covers_the_path_of_a_nested_file() {
     let mut disk = disk(&[("folder", ""), ("log@x", "a")]);
-    disk.set_guarantees(Disks {
-        journaled: true,
-        ..Disks::ANY
-    });
+    disk.set_guarantees(JOURNALED);
     disk.all([rename("folder", "moved"), sync("log@x")]);
     assert_eq!(disk.durable(), files(&[("log@x", "a"), ("moved", "")]));
 }

@@ -8,7 +8,7 @@ fn truncation_discards_data_and_growth_appends_zeros() {
     disk.all([truncate("f", 700)]);
     assert_eq!(disk.visible(), files(&[("f", "ab+188")]));
     disk.all([truncate("f", 3 * SECTOR_BYTES)]);
-    let content = disk.peek(name("f")).expect("the file exists");
+    let content = disk.content("f");
     assert!(
         content[512..700].iter().all(|byte| *byte == b'b')
             && content[700..].iter().all(|byte| *byte == 0)
@@ -23,9 +23,9 @@ fn failed_operations_can_have_no_effect() {
     let mut disk = disk(&[("f", "ab")]);
     for op in [
         truncate("f", 0),
-        DiskOp::Create(name("g")),
+        create("g"),
         rename("f", "g"),
-        DiskOp::Remove(name("f")),
+        remove("f"),
         read("f", 0, 9),
         DiskOp::List,
     ] {
@@ -46,7 +46,7 @@ fn full_disk_refuses_only_writes_to_new_sectors() {
     let mut disk = disk(&[("f", "ab")]);
     disk.set_full(true);
     disk.all([
-        DiskOp::Create(name("g")),
+        create("g"),
         truncate("g", 2 * SECTOR_BYTES),
         truncate("f", 3 * SECTOR_BYTES),
     ]);
@@ -60,7 +60,7 @@ fn full_disk_refuses_only_writes_to_new_sectors() {
         rename("f", "h"),
         truncate("h", 9),
         DiskOp::SyncDir,
-        DiskOp::Remove(name("h")),
+        remove("h"),
     ]);
     disk.set_full(false);
     disk.all([write("g", 0, "abc")]);
@@ -71,7 +71,7 @@ fn write_refused_for_space_applies_a_prefix() {
     let mut seen = BTreeSet::new();
     for_all_decisions(|script| {
         let mut disk = disk(&[]);
-        disk.all([DiskOp::Create(name("f")), truncate("f", 4 * SECTOR_BYTES)]);
+        disk.all([create("f"), truncate("f", 4 * SECTOR_BYTES)]);
         disk.set_full(true);
         let ticket = disk.submit(write("f", 1, "xyz"));
         let completion = disk.complete(ticket, DeviceOutcome::Ok, script, NO_FAULT);
@@ -99,40 +99,28 @@ fn free_space_is_checked_at_completion() {
 fn names_and_written_sectors_count_against_the_capacity() {
     let mut disk = Disk::formatted(&[(name("f"), vec![1; 600])], 6 * SECTOR_BYTES);
     assert_eq!(disk.used_bytes(), 3 * SECTOR_BYTES);
-    disk.all([DiskOp::Create(name("g")), truncate("g", 4 * SECTOR_BYTES)]);
+    disk.all([create("g"), truncate("g", 4 * SECTOR_BYTES)]);
     assert_eq!(disk.used_bytes(), 4 * SECTOR_BYTES);
     assert_eq!(disk.run(write("g", 0, "xyz")), Err(DiskError::NoSpace));
     assert_eq!(disk.run(truncate("g", u64::MAX)), Err(DiskError::NoSpace));
     assert_eq!(
-        disk.run(DiskOp::Write {
-            file: name("g"),
-            offset: u64::MAX,
-            data: sectors("x")
-        }),
+        disk.run(write_bytes("g", u64::MAX, sectors("x"))),
         Err(DiskError::NoSpace)
     );
     disk.all([
         write("g", 0, "x."),
-        DiskOp::Write {
-            file: name("f"),
-            offset: 600,
-            data: Arc::new([1; 424]),
-        },
+        write_bytes("f", 600, Arc::new([1; 424])),
     ]);
     assert_eq!(disk.run(write("g", 2, "z")), Err(DiskError::NoSpace));
-    disk.all([
-        rename("g", "f"),
-        DiskOp::Create(name("h")),
-        write("h", 0, "x"),
-    ]);
-    disk.all([DiskOp::Remove(name("f")), write("h", 1, "yz")]);
+    disk.all([rename("g", "f"), create("h"), write("h", 0, "x")]);
+    disk.all([remove("f"), write("h", 1, "yz")]);
 }
 
 #[test]
 fn with_preallocation_a_full_disk_refuses_growth_but_not_writes() {
     let mut disk = disk(&[]);
     disk.set_preallocation(true);
-    disk.all([DiskOp::Create(name("f")), truncate("f", 3 * SECTOR_BYTES)]);
+    disk.all([create("f"), truncate("f", 3 * SECTOR_BYTES)]);
     assert_eq!(disk.used_bytes(), 4 * SECTOR_BYTES);
     disk.set_full(true);
     let longer = truncate("f", 4 * SECTOR_BYTES);
@@ -143,14 +131,14 @@ fn with_preallocation_a_full_disk_refuses_growth_but_not_writes() {
 #[test]
 fn missing_and_existing_names_give_errors() {
     let mut disk = disk(&[("f", "a")]);
-    assert_eq!(disk.run(DiskOp::Create(name("f"))), Err(DiskError::Exists));
+    assert_eq!(disk.run(create("f")), Err(DiskError::Exists));
     let gone = [
         DiskOp::Length(name("g")),
         read("g", 0, 1),
         write("g", 0, "x"),
         truncate("g", 0),
         rename("g", "h"),
-        DiskOp::Remove(name("g")),
+        remove("g"),
         sync("g"),
     ];
     for op in gone {
@@ -165,10 +153,10 @@ fn file_name_is_resolved_at_submission() {
         disk.submit(write("f", 0, "b")),
         disk.submit(write("f", 1, "c")),
     );
-    disk.all([rename("f", "g"), DiskOp::Create(name("f"))]);
+    disk.all([rename("f", "g"), create("f")]);
     disk.end(one, DeviceOutcome::Ok);
     assert_eq!(disk.visible(), files(&[("f", ""), ("g", "b")]));
-    disk.all([DiskOp::Remove(name("g")), DiskOp::SyncDir]);
+    disk.all([remove("g"), DiskOp::SyncDir]);
     assert_eq!(disk.end(two, DeviceOutcome::Ok).result, Ok(DiskOk::Done));
     assert_eq!(disk.visible(), files(&[("f", "")]));
 }
@@ -177,18 +165,14 @@ fn file_name_is_resolved_at_submission() {
 fn reads_see_completed_writes_and_end_with_the_file() {
     let mut disk = disk(&[("f", "ab")]);
     disk.submit(write("f", 0, "x"));
-    assert_eq!(
-        disk.run(read("f", 511, 2)),
-        Ok(DiskOk::Data(b"ab".as_slice().into()))
-    );
-    assert_eq!(
-        disk.run(read("f", 1020, 100)),
-        Ok(DiskOk::Data(b"bbbb".as_slice().into()))
-    );
-    assert_eq!(
-        disk.run(read("f", u64::MAX, u32::MAX)),
-        Ok(DiskOk::Data(b"".as_slice().into()))
-    );
+    for (offset, length, expected) in [
+        (511, 2, "ab"),
+        (1020, 100, "bbbb"),
+        (u64::MAX, u32::MAX, ""),
+    ] {
+        let data = DiskOk::Data(expected.as_bytes().into());
+        assert_eq!(disk.run(read("f", offset, length)), Ok(data), "{offset}");
+    }
     assert_eq!(
         disk.run(DiskOp::Length(name("f"))),
         Ok(DiskOk::Length(1024))

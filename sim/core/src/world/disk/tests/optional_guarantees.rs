@@ -19,11 +19,11 @@ fn atomic_blocks_survive_whole_or_not_at_all() {
     disk.submit(write("f", 1, "xyz"));
     let halves = ["abcdef", "abyzef", "axcdef", "axyzef"];
     assert_eq!(Disk::contents(disk.after_kill(), "f"), halves);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), halves);
+    assert_eq!(disk.power_loss_contents("f"), halves);
     disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
     disk.all([write("f", 0, "uvw")]);
     let halves = ["abcdef", "abwdef", "uvcdef", "uvwdef"];
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), halves);
+    assert_eq!(disk.power_loss_contents("f"), halves);
 }
 
 #[test]
@@ -49,15 +49,8 @@ fn failed_write_or_fsync_never_tears_an_atomic_block() {
 #[test]
 fn journaled_name_operations_survive_in_order() {
     let mut disk = disk(&[("old", "a")]);
-    disk.set_guarantees(Disks {
-        journaled: true,
-        ..Disks::ANY
-    });
-    disk.all([
-        DiskOp::Create(name("new")),
-        DiskOp::Remove(name("old")),
-        DiskOp::Create(name("last")),
-    ]);
+    disk.set_guarantees(JOURNALED);
+    disk.all([create("new"), remove("old"), create("last")]);
     let [none, one, two, three] = [
         files(&[("old", "a")]),
         files(&[("new", ""), ("old", "a")]),
@@ -84,10 +77,7 @@ fn journaled_name_operations_survive_in_order() {
 #[test]
 fn journaled_fsync_covers_name_operations_completed_before_submission() {
     let mut disk = disk(&[("tmp", "a")]);
-    disk.set_guarantees(Disks {
-        journaled: true,
-        ..Disks::ANY
-    });
+    disk.set_guarantees(JOURNALED);
     let ticket = disk.submit(sync("tmp"));
     disk.all([rename("tmp", "log")]);
     disk.end(ticket, DeviceOutcome::Ok);

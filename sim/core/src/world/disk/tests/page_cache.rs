@@ -4,10 +4,7 @@ use super::*;
 
 fn linux(files: &[(&str, &str)]) -> Disk {
     let mut disk = disk(files);
-    disk.set_guarantees(Disks {
-        journaled: true,
-        ..Disks::ANY
-    });
+    disk.set_guarantees(JOURNALED);
     disk.set_page_cache(true);
     disk
 }
@@ -34,11 +31,7 @@ fn a_kill_cuts_a_write_at_a_page() {
 
 #[test]
 fn a_failed_operation_changes_nothing() {
-    for op in [
-        write("f", 0, "xyz"),
-        rename("f", "g"),
-        DiskOp::Remove(name("f")),
-    ] {
+    for op in [write("f", 0, "xyz"), rename("f", "g"), remove("f")] {
         for_all_decisions(|script| {
             let mut disk = linux(&[("f", "a")]);
             let ticket = disk.submit(op.clone());
@@ -111,8 +104,8 @@ fn a_renamed_link_never_takes_the_original_name() {
     disk.set_guarantees(Disks::ANY);
     run_detailed(&mut disk, rename("f", "g"), DiskDetail::KeepsSource);
     disk.all([rename("g", "h"), write("h", 0, "b"), sync("h")]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "h"), ["b", "none"]);
-    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["b"]);
+    assert_eq!(disk.power_loss_contents("h"), ["b", "none"]);
+    assert_eq!(disk.power_loss_contents("f"), ["b"]);
 }
 
 #[test]

@@ -38,11 +38,7 @@ impl Disk {
         let items = self.unsynced_changes();
         let listed = subsets(&items).map(|kept| {
             let mut disk = self.clone();
-            disk.lose_power(
-                Survivors::Those(&kept),
-                &mut ScriptedChoices::default(),
-                NO_FAULT,
-            );
+            disk.lose_power_keeping(Survivors::Those(&kept));
             disk.bytes_at(offsets)
         });
         assert_eq!(listed.collect::<BTreeSet<_>>(), drawn);
@@ -72,10 +68,7 @@ fn store_is_durable_only_after_a_flush_of_its_line_and_a_completed_fence() {
     let ticket = disk.submit(fence(name("m")));
     disk.flush(64, 1);
     assert_eq!(disk.survivors(&[60, 64]), ["nn", "no", "on", "oo"]);
-    let synced = disk
-        .end(ticket, DeviceOutcome::Ok)
-        .synced
-        .expect("a word is durable");
+    let synced = disk.finish_sync(ticket);
     assert_eq!(synced.sectors()[0].1[59..65], *b"onnnno");
     assert_eq!(disk.survivors(&[60, 64]), ["nn", "no"]);
     disk.all([fence(name("m"))]);
@@ -129,12 +122,7 @@ fn word_of_a_failed_fence_must_be_stored_again() {
 fn corrupted(kind: CorruptionKind, seed: u64) -> Disk {
     let mut disk = memory();
     disk.flush(0, 0);
-    let (spots, kinds) = (&SectorSelection::anywhere(1), &[kind]);
-    disk.corrupt(
-        &CorruptionRequest { spots, kinds },
-        &mut SeededSource::new(seed),
-        NO_FAULT,
-    );
+    disk.corrupt_seeded(&SectorSelection::anywhere(1), &[kind], seed);
     disk
 }
 
