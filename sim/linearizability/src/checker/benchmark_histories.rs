@@ -34,21 +34,20 @@ const FIVE_VALUES: HistoryShape = HistoryShape {
 const ORDINARY: HistoryShape = HistoryShape {
     keys: 20,
     unknown: 1_800,
-    ..HistoryShape {
-        operations: 6_000,
-        clients: 10,
-        ..FIVE_VALUES
-    }
+    operations: 6_000,
+    clients: 10,
+    ..FIVE_VALUES
 };
 
 /// Returns all benchmark histories.
 #[must_use]
 pub fn all() -> Vec<BenchmarkHistory> {
-    let made = |name, shape| BenchmarkHistory {
+    let linearizable = |name, history| BenchmarkHistory {
         name,
-        history: generate(shape),
+        history,
         linearizable: true,
     };
+    let made = |name, shape| linearizable(name, generate(shape));
     let lost = |name, shape| {
         let mut history = generate(shape);
         lose_a_write(&mut history);
@@ -63,6 +62,12 @@ pub fn all() -> Vec<BenchmarkHistory> {
         seed,
         ..FIVE_VALUES
     };
+    let clients = |clients, seed| HistoryShape {
+        clients,
+        seed,
+        ..FIVE_VALUES
+    };
+    let ordinary = |seed| HistoryShape { seed, ..ORDINARY };
     vec![
         made("unknown-48", unknown(48, 1)),
         made("unknown-48-again", unknown(48, 2)),
@@ -70,38 +75,11 @@ pub fn all() -> Vec<BenchmarkHistory> {
         lost("unknown-12-lost", unknown(12, 4)),
         lost("unknown-48-lost", unknown(48, 5)),
         made("ordinary", ORDINARY),
-        made(
-            "ordinary-again",
-            HistoryShape {
-                seed: 2,
-                ..ORDINARY
-            },
-        ),
-        lost(
-            "ordinary-lost",
-            HistoryShape {
-                seed: 3,
-                ..ORDINARY
-            },
-        ),
-        BenchmarkHistory {
-            name: "trail-80",
-            history: trail(10, 80, 1),
-            linearizable: true,
-        },
-        BenchmarkHistory {
-            name: "trail-80-of-20",
-            history: trail(20, 80, 2),
-            linearizable: true,
-        },
-        made(
-            "forty-clients",
-            HistoryShape {
-                clients: 40,
-                seed: 6,
-                ..FIVE_VALUES
-            },
-        ),
+        made("ordinary-again", ordinary(2)),
+        lost("ordinary-lost", ordinary(3)),
+        linearizable("trail-80", trail(10, 80, 1)),
+        linearizable("trail-80-of-20", trail(20, 80, 2)),
+        made("forty-clients", clients(40, 6)),
         made(
             "forty-clients-unique",
             HistoryShape {
@@ -110,14 +88,7 @@ pub fn all() -> Vec<BenchmarkHistory> {
                 ..HistoryShape::new(5_000, 40)
             },
         ),
-        lost(
-            "fifteen-clients-lost",
-            HistoryShape {
-                clients: 15,
-                seed: 7,
-                ..FIVE_VALUES
-            },
-        ),
+        lost("fifteen-clients-lost", clients(15, 7)),
     ]
 }
 
@@ -199,16 +170,8 @@ fn lose_a_write(history: &mut RecordedHistory) {
 fn push(history: &mut RecordedHistory, asked: Invocation, outcome: Outcome, times: (u64, u64)) {
     let process = u32::try_from(history.processes.len()).expect("processes have 32-bit numbers");
     history.processes.push(i64::from(process));
-    history.operations.push(RecordedOperation {
-        call: times.0,
-        ret: times.1,
-        place: None,
-        asked,
-        outcome,
-        process,
-        key: 0,
-        lines: [0; 2],
-    });
+    let recorded = RecordedOperation::of_first_key(process, asked, outcome, times);
+    history.operations.push(recorded);
 }
 
 #[cfg(test)]
@@ -219,10 +182,7 @@ mod tests {
 
     #[test]
     fn benchmark_histories_are_decided_within_20_million_steps() {
-        let budget = Budget {
-            steps: 20_000_000,
-            ..Budget::default()
-        };
+        let budget = Budget::default().with_steps(20_000_000);
         for known in all() {
             let report = check(&known.history, budget);
             let verdict = match report.verdict {

@@ -604,8 +604,9 @@ const MAX_DOMINANCE_COMPARISONS: usize = 128;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
+    use crate::checker::partition::TimedOperation;
     use crate::checker::register::RegisterMachine;
+    use crate::checker::tests::partition_of;
     use crate::history::recorded::RegisterOperation;
     use crate::history::values::{ABSENT, Values};
 
@@ -618,7 +619,7 @@ mod tests {
             id,
         });
         let values = Values::default();
-        let line = Partition::new(writes, ABSENT, &values, &mut ValueRenumbering::default());
+        let line = partition_of(writes, ABSENT, &values);
         let ending = |bytes| {
             let budget = Budget {
                 bytes,

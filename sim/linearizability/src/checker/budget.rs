@@ -14,6 +14,13 @@ pub struct Budget {
     pub bytes: usize,
 }
 
+impl Budget {
+    /// Returns this budget with another step limit.
+    pub(crate) const fn with_steps(self, steps: u64) -> Self {
+        Self { steps, ..self }
+    }
+}
+
 impl Default for Budget {
     /// Returns 400 million steps (about 30 seconds) and 768 MiB.
     fn default() -> Self {

@@ -248,10 +248,7 @@ pub(crate) fn check_keys_in_rounds(
         };
         let mut undecided = Vec::new();
         for key in std::mem::take(&mut keys) {
-            let given = Budget {
-                steps: slice.min(left),
-                ..budget
-            };
+            let given = budget.with_steps(slice.min(left));
             let judged = judge(key, algorithms, given);
             let ran_out = judged.answer == PartitionVerdict::Unknown(Exhausted::Steps);
             let (is_charged, can_get_further) = match round {

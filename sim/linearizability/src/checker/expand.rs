@@ -244,8 +244,9 @@ mod tests {
     use super::*;
     use crate::checker::breadth_first::{Remember, SearchInput, SearchResult};
     use crate::checker::budget::Budget;
-    use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
+    use crate::checker::partition::{Partition, TimedOperation};
     use crate::checker::register::RegisterMachine;
+    use crate::checker::tests::partition_of;
     use crate::history::recorded::{NEVER, RegisterOperation};
     use crate::history::values::{ABSENT, ValueId, Values};
 
@@ -292,12 +293,7 @@ mod tests {
                     what,
                     id,
                 });
-        let line = Partition::new(
-            operations,
-            ABSENT,
-            &values,
-            &mut ValueRenumbering::default(),
-        );
+        let line = partition_of(operations, ABSENT, &values);
         let mut machine = Counting {
             register: RegisterMachine::new(&line),
             compared: Cell::default(),

@@ -29,10 +29,7 @@ const OPTIONAL_STEPS_PER_EVENT: u64 = 64;
 /// Returns the budget for an optional search of `partition`, which is one of `shares` such searches.
 fn optional_budget(budget: Budget, partition: &Partition<'_>, shares: u64) -> Budget {
     let steps = OPTIONAL_STEPS / shares + OPTIONAL_STEPS_PER_EVENT * partition.events.len() as u64;
-    Budget {
-        steps: steps.min(budget.steps / shares),
-        ..budget
-    }
+    budget.with_steps(steps.min(budget.steps / shares))
 }
 
 /// Why a key of a history is not linearizable. Operations are indices into [`RecordedHistory::operations`].
@@ -282,15 +279,8 @@ mod tests {
             .expect("there are reads");
         history.operations[read].outcome = Outcome::Ok(history.initial);
         let searched = explain(&history, 0, Budget::default()).expect("an explanation");
-        let halved = explain(
-            &history,
-            0,
-            Budget {
-                steps: 10,
-                ..Budget::default()
-            },
-        )
-        .expect("an explanation");
+        let halved =
+            explain(&history, 0, Budget::default().with_steps(10)).expect("an explanation");
         assert_eq!(
             (searched.operation, &searched.prefix, &searched.open),
             (halved.operation, &halved.prefix, &halved.open)

@@ -214,10 +214,7 @@ mod tests {
             panic!("the history has only reads and writes");
         };
         let [key, value] = [history.keys[0], value].map(|it| Text::from(history.values.bytes(it)));
-        let budget = Budget {
-            steps: 1_000_000,
-            ..Budget::default()
-        };
+        let budget = Budget::default().with_steps(1_000_000);
         let mut aftermath = FinalReadChecker::new(&replayed(&history, OnlineChecker::new()));
         let answer = aftermath.check_read(&key, Some(&value), None, budget);
         assert_eq!(answer, PartitionVerdict::Linearizable);

@@ -398,17 +398,10 @@ impl<'a, S: BuiltinObject> Part<'a, S> {
             )
             .filter(|linearizable| !linearizable || line.turns.keys().all(in_drain));
         match decided {
-            Some(linearizable) => PartitionReport {
-                answer: if linearizable {
-                    PartitionVerdict::Linearizable
-                } else {
-                    PartitionVerdict::NotLinearizable(None)
-                },
-                method: Method::Unique,
-                log: None,
-                steps: 0,
-                certified: false,
-            },
+            Some(true) => PartitionReport::new(PartitionVerdict::Linearizable, Method::Unique, 0),
+            Some(false) => {
+                PartitionReport::new(PartitionVerdict::NotLinearizable(None), Method::Unique, 0)
+            }
             None if algorithms == Algorithms::FastPaths => PartitionReport::needs_search(),
             None => check_by_search(
                 &mut DynMachine(&mut self.machine(object, line)),
@@ -540,10 +533,7 @@ impl<'a, S: BuiltinObject> Part<'a, S> {
 const ORDER_STEPS_MAX: u64 = 1_000_000;
 
 fn order_budget(budget: Budget) -> Budget {
-    Budget {
-        steps: budget.steps.min(ORDER_STEPS_MAX),
-        ..budget
-    }
+    budget.with_steps(budget.steps.min(ORDER_STEPS_MAX))
 }
 
 /// Checks a history part by part, and explains the part that is not linearizable.

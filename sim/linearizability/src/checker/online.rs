@@ -471,28 +471,15 @@ pub(super) mod tests {
                 Invocation::Delete => Action::Delete,
                 other => unreachable!("{other:?} is not generated"),
             };
+            let key = text(history.keys[operation.key as usize]);
+            let mut ok = |returned| online.ok(process, returned, operation.place, time);
             match operation.outcome {
-                _ if !is_return => online.invoke(
-                    process,
-                    &Call {
-                        key: text(history.keys[operation.key as usize]),
-                        action,
-                    },
-                    time,
-                ),
-                Outcome::Ok(value) if operation.asked == Invocation::Read => online.ok(
-                    process,
-                    Return::Value(optional(value)),
-                    operation.place,
-                    time,
-                ),
-                Outcome::Ok(_) => online.ok(process, Return::Done, operation.place, time),
-                Outcome::Saw(value) => online.ok(
-                    process,
-                    Return::Mismatch(optional(value)),
-                    operation.place,
-                    time,
-                ),
+                _ if !is_return => online.invoke(process, &Call { key, action }, time),
+                Outcome::Ok(value) if operation.asked == Invocation::Read => {
+                    ok(Return::Value(optional(value)))
+                }
+                Outcome::Ok(_) => ok(Return::Done),
+                Outcome::Saw(value) => ok(Return::Mismatch(optional(value))),
                 Outcome::Fail | Outcome::Mismatch => online.fail(process, time),
                 Outcome::Unknown => online.unknown(process),
             }
@@ -500,11 +487,11 @@ pub(super) mod tests {
         online
     }
 
-    fn text(s: &str) -> Text {
+    pub fn text(s: &str) -> Text {
         s.as_bytes().into()
     }
 
-    fn call(key: &str, action: Action) -> Call {
+    pub fn call(key: &str, action: Action) -> Call {
         Call {
             key: text(key),
             action,

@@ -309,6 +309,7 @@ pub type LogPositions<'p> = &'p dyn Fn(u32) -> Option<LogPosition>;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checker::tests::partition_of;
 
     fn timed(call: u64, ret: u64) -> TimedOperation {
         TimedOperation {
@@ -322,14 +323,8 @@ mod tests {
     #[test]
     fn equal_times_overlap() {
         let values = Values::default();
-        let lined = |operations: Vec<TimedOperation>| {
-            Partition::new(
-                operations.into_iter(),
-                ABSENT,
-                &values,
-                &mut ValueRenumbering::default(),
-            )
-        };
+        let lined =
+            |operations: Vec<TimedOperation>| partition_of(operations.into_iter(), ABSENT, &values);
         let touching = lined(vec![timed(1, 5), timed(5, 9)]);
         assert!(touching.steps[0].ret > touching.steps[1].call);
         let apart = lined(vec![timed(1, 4), timed(5, 9)]);

@@ -59,6 +59,17 @@ pub struct PartitionReport {
 }
 
 impl PartitionReport {
+    /// Returns a result that is not certified and does not blame the log order.
+    pub(crate) fn new(answer: PartitionVerdict, method: Method, steps: u64) -> Self {
+        Self {
+            answer,
+            method,
+            log: None,
+            steps,
+            certified: false,
+        }
+    }
+
     /// Returns the result for a partition that [`Algorithms::FastPaths`] cannot decide.
     pub(crate) fn needs_search() -> Self {
         Self::by_search(
@@ -74,13 +85,7 @@ impl PartitionReport {
             SearchKind::Breadth => Method::Search,
             SearchKind::Depth => Method::Depth,
         };
-        Self {
-            answer,
-            method,
-            log: None,
-            steps,
-            certified: false,
-        }
+        Self::new(answer, method, steps)
     }
 }
 
@@ -113,18 +118,9 @@ pub(super) fn check_partition_with(
     let (witnessed, spent) =
         places.map_or((Err(None), 0), |it| check_log_order(partition, it, budget));
     let Err(log) = witnessed else {
-        return PartitionReport {
-            answer: PartitionVerdict::Linearizable,
-            method: Method::Witness,
-            log: None,
-            steps: spent,
-            certified: false,
-        };
+        return PartitionReport::new(PartitionVerdict::Linearizable, Method::Witness, spent);
     };
-    let left = Budget {
-        steps: budget.steps.saturating_sub(spent),
-        ..budget
-    };
+    let left = budget.with_steps(budget.steps.saturating_sub(spent));
     let judged = check_without_log(partition, algorithms, left);
     PartitionReport {
         log,
@@ -180,13 +176,7 @@ fn check_without_log(
                 "the zone order must be a linearization unless it violates program order"
             );
             if replayed.is_ok() {
-                return PartitionReport {
-                    answer: PartitionVerdict::Linearizable,
-                    method: Method::Zones,
-                    log: None,
-                    steps: 0,
-                    certified: false,
-                };
+                return PartitionReport::new(PartitionVerdict::Linearizable, Method::Zones, 0);
             }
             None
         }
@@ -227,10 +217,7 @@ pub(super) fn check_by_search<K: Machine>(
 ) -> PartitionReport {
     let mut spent = 0;
     if let Some(apart) = partition.with_strict_program_order() {
-        let half = Budget {
-            steps: budget.steps / 2,
-            ..budget
-        };
+        let half = budget.with_steps(budget.steps / 2);
         let judged = judge(&apart, half);
         if judged.answer == PartitionVerdict::Linearizable {
             return judged;

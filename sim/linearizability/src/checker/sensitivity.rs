@@ -48,10 +48,7 @@ pub fn convention_warnings(
             failed_cas.name(),
         )),
     ];
-    let budget = Budget {
-        steps: budget.steps.min(RECHECK_MAX_STEPS),
-        ..budget
-    };
+    let budget = budget.with_steps(budget.steps.min(RECHECK_MAX_STEPS));
     let mut warnings = Vec::new();
     for (conventions, meaning, flag, value) in alternatives.into_iter().flatten() {
         if loaded.reinterpret(conventions) > 0 {

@@ -219,10 +219,7 @@ mod tests {
                 .place
                 .filter(|_| operation.asked != Invocation::Read);
         }
-        let budget = Budget {
-            steps: 1_000_000,
-            ..Budget::default()
-        };
+        let budget = Budget::default().with_steps(1_000_000);
         assert_eq!(check(&history, budget).methods, [1, 0, 0, 0, 0]);
     }
 
@@ -234,10 +231,7 @@ mod tests {
             places: true,
             ..HistoryShape::new(2000, 40)
         });
-        let budget = Budget {
-            steps: 1_000_000,
-            ..Budget::default()
-        };
+        let budget = Budget::default().with_steps(1_000_000);
         for (every, is_decided) in [(50, true), (1, false)] {
             for operation in history.operations.iter_mut().step_by(every) {
                 operation.place = None;

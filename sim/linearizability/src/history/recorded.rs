@@ -164,6 +164,25 @@ pub struct RecordedOperation {
 }
 
 impl RecordedOperation {
+    /// Returns an operation on key 0 that has no log position and comes from no file.
+    pub(crate) fn of_first_key(
+        process: u32,
+        asked: Invocation,
+        outcome: Outcome,
+        (call, ret): (u64, u64),
+    ) -> Self {
+        Self {
+            call,
+            ret,
+            place: None,
+            asked,
+            outcome,
+            process,
+            key: 0,
+            lines: [0; 2],
+        }
+    }
+
     /// Returns the operation's observation of, and effect on, a register. Returns `None` for a
     /// failure that reveals nothing, a read without a result, or an operation of another model.
     #[must_use]
@@ -259,20 +278,11 @@ impl RecordedHistory {
 
 #[cfg(test)]
 mod tests {
+    use super::RegisterOperation::{Differs, Read};
     use super::*;
 
     fn outcome(asked: Invocation, outcome: Outcome) -> Option<RegisterOperation> {
-        RecordedOperation {
-            call: 0,
-            ret: 1,
-            place: None,
-            asked,
-            outcome,
-            process: 0,
-            key: 0,
-            lines: [0; 2],
-        }
-        .register_operation()
+        RecordedOperation::of_first_key(0, asked, outcome, (0, 1)).register_operation()
     }
 
     #[test]
@@ -281,15 +291,13 @@ mod tests {
             expected: ValueId(1),
             new: ValueId(2),
         };
-        assert_eq!(outcome(cas, Outcome::Fail), None);
-        assert_eq!(
-            outcome(cas, Outcome::Saw(ValueId(3))),
-            Some(RegisterOperation::Read(ValueId(3)))
-        );
-        assert_eq!(
-            outcome(cas, Outcome::Mismatch),
-            Some(RegisterOperation::Differs(ValueId(1)))
-        );
+        for (reply, observed) in [
+            (Outcome::Fail, None),
+            (Outcome::Saw(ValueId(3)), Some(Read(ValueId(3)))),
+            (Outcome::Mismatch, Some(Differs(ValueId(1)))),
+        ] {
+            assert_eq!(outcome(cas, reply), observed, "{reply:?}");
+        }
         assert_eq!(outcome(Invocation::Write(ValueId(1)), Outcome::Fail), None);
         assert_eq!(outcome(Invocation::Read, Outcome::Unknown), None);
     }
@@ -300,10 +308,7 @@ mod tests {
             expected: ValueId(1),
             new: ValueId(1),
         };
-        assert_eq!(
-            outcome(cas, Outcome::Ok(ABSENT)),
-            Some(RegisterOperation::Read(ValueId(1)))
-        );
+        assert_eq!(outcome(cas, Outcome::Ok(ABSENT)), Some(Read(ValueId(1))));
         assert_eq!(outcome(cas, Outcome::Unknown), None);
     }
 

@@ -279,15 +279,12 @@ pub fn order_violation(history: &RecordedHistory, refuted: OrderViolation) -> St
 #[must_use]
 pub fn explanation(history: &RecordedHistory, explanation: &Explanation) -> String {
     let mut out = String::new();
+    let line = |number: u32| operation_line(history, number);
     let key = history.keys[explanation.key as usize];
     if key != ABSENT {
         _ = writeln!(out, "  on key {}", value(history, key, 80));
     }
-    _ = writeln!(
-        out,
-        "  cannot be placed: {}",
-        operation_line(history, explanation.operation)
-    );
+    _ = writeln!(out, "  cannot be placed: {}", line(explanation.operation));
     let (calls, returned) = (
         explanation.prefix.len(),
         explanation.prefix.len() - explanation.open.len(),
@@ -322,17 +319,12 @@ pub fn explanation(history: &RecordedHistory, explanation: &Explanation) -> Stri
         );
     }
     for (at, number) in explanation.linearized.iter().enumerate().skip(skipped) {
-        _ = writeln!(
-            out,
-            "    {:>4}. {}",
-            at + 1,
-            operation_line(history, *number)
-        );
+        _ = writeln!(out, "    {:>4}. {}", at + 1, line(*number));
     }
     if !explanation.open.is_empty() {
         _ = writeln!(out, "  pending when it returned:");
         for number in explanation.open.iter().take(MAX_SHOWN_OPERATIONS) {
-            _ = writeln!(out, "    {}", operation_line(history, *number));
+            _ = writeln!(out, "    {}", line(*number));
         }
         if explanation.open.len() > MAX_SHOWN_OPERATIONS {
             _ = writeln!(

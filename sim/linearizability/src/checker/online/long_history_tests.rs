@@ -1,18 +1,13 @@
 //! Compares the proofs from suffixes with the check of the whole history.
 
-use super::tests::replayed;
+use super::tests::{call, replayed, text};
 use super::*;
 use crate::checker::check::Verdict;
 use crate::checker::generate::{HistoryShape, generate};
 use crate::checker::pipeline::Method;
 
-fn text(text: &str) -> Text {
-    text.as_bytes().into()
-}
-
 fn invoke(online: &mut OnlineChecker, process: u64, action: Action) {
-    let key = text("k");
-    online.invoke(process, &Call { key, action }, online.latest + 1);
+    online.invoke(process, &call("k", action), online.latest + 1);
 }
 
 fn complete(online: &mut OnlineChecker, action: Action, returned: Return) {

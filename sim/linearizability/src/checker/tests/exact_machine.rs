@@ -6,6 +6,20 @@ use crate::history::recorded::RegisterOperation;
 use crate::history::spec::Effect;
 use crate::history::values::{ABSENT, ValueId, Values};
 
+/// Replaces each value in `what` by its image under `map`.
+pub fn map_values(what: RegisterOperation, map: impl Fn(ValueId) -> ValueId) -> RegisterOperation {
+    match what {
+        RegisterOperation::Read(value) => RegisterOperation::Read(map(value)),
+        RegisterOperation::Differs(value) => RegisterOperation::Differs(map(value)),
+        RegisterOperation::Write(value) => RegisterOperation::Write(map(value)),
+        RegisterOperation::Append(value) => RegisterOperation::Append(map(value)),
+        RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
+            expected: map(expected),
+            new: map(new),
+        },
+    }
+}
+
 /// A register whose state is its exact value.
 pub struct ExactMachine {
     operations: Vec<RegisterOperation>,
@@ -29,16 +43,7 @@ impl ExactMachine {
             })
             .collect();
         let number = |value: ValueId| numbers[value.0 as usize];
-        let what = |what: RegisterOperation| match what {
-            RegisterOperation::Read(value) => RegisterOperation::Read(number(value)),
-            RegisterOperation::Differs(value) => RegisterOperation::Differs(number(value)),
-            RegisterOperation::Write(value) => RegisterOperation::Write(number(value)),
-            RegisterOperation::Append(value) => RegisterOperation::Append(number(value)),
-            RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
-                expected: number(expected),
-                new: number(new),
-            },
-        };
+        let what = |what| map_values(what, number);
         let operations = partition.steps.iter().map(|step| what(step.what)).collect();
         Self {
             operations,

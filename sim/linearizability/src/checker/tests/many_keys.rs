@@ -72,10 +72,7 @@ fn hard_key_cannot_use_up_the_budget_before_an_easy_search() {
         swaps: 30,
         ..HistoryShape::new(400, 200)
     });
-    let budget = Budget {
-        steps: 100_000,
-        ..Budget::default()
-    };
+    let budget = Budget::default().with_steps(100_000);
     assert!(matches!(
         check(&history, budget).verdict,
         Verdict::Unknown { .. }

@@ -23,7 +23,8 @@ use crate::checker::reference_search::reference_search;
 use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
 use crate::checker::restriction::{confirm_by_search, refute_unique_writes};
-use crate::checker::tests::exact_machine::ExactMachine;
+use crate::checker::tests::exact_machine::{ExactMachine, map_values};
+use crate::checker::tests::partition_of;
 use crate::checker::tests::small_registers::{
     RandomOperation, Shape, SmallHistory, brute_force, fast_config, random_operations,
     small_history,
@@ -40,16 +41,6 @@ use crate::history::values::{ABSENT, ValueId, Values};
 fn retimed(partition: &Partition<'_>) -> Vec<TimedOperation> {
     let global = |value: ValueId| partition.vals[value.0 as usize];
     let retimed = |step: &crate::checker::partition::Step| {
-        let what = match step.what {
-            RegisterOperation::Read(value) => RegisterOperation::Read(global(value)),
-            RegisterOperation::Differs(value) => RegisterOperation::Differs(global(value)),
-            RegisterOperation::Write(value) => RegisterOperation::Write(global(value)),
-            RegisterOperation::Append(value) => RegisterOperation::Append(global(value)),
-            RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
-                expected: global(expected),
-                new: global(new),
-            },
-        };
         let ret = if step.ret == NO_RETURN {
             NEVER
         } else {
@@ -58,7 +49,7 @@ fn retimed(partition: &Partition<'_>) -> Vec<TimedOperation> {
         TimedOperation {
             call: step.call.into(),
             ret,
-            what,
+            what: map_values(step.what, global),
             id: step.id,
         }
     };
@@ -165,16 +156,8 @@ pub fn recorded(operations: &[TimedOperation], values: &Values) -> Option<Record
         };
         history.processes.push(process.into());
         let TimedOperation { call, ret, .. } = *operation;
-        history.operations.push(RecordedOperation {
-            call,
-            ret,
-            place: None,
-            asked,
-            outcome,
-            process,
-            key: 0,
-            lines: [0; 2],
-        });
+        let recorded = RecordedOperation::of_first_key(process, asked, outcome, (call, ret));
+        history.operations.push(recorded);
     }
     Some(history)
 }
@@ -203,12 +186,7 @@ fn check_all_algorithms(
     } else {
         &mut seen.not
     }) += 1;
-    let partition = Partition::new(
-        operations.iter().copied(),
-        ABSENT,
-        &values,
-        &mut ValueRenumbering::default(),
-    );
+    let partition = partition_of(operations.iter().copied(), ABSENT, &values);
     let Partition { steps, events, .. } = &partition;
     let mut machine = RegisterMachine::new(&partition);
 
@@ -417,12 +395,7 @@ fn check_with_initial_value(
     // Every small history has already interned this value.
     let initial = values.clone().text(initial.as_bytes());
     let expected_verdict = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
-    let partition = Partition::new(
-        operations.iter().copied(),
-        initial,
-        values,
-        &mut ValueRenumbering::default(),
-    );
+    let partition = partition_of(operations.iter().copied(), initial, values);
     let Partition { steps, events, .. } = &partition;
     let (machine, budget) = (|| RegisterMachine::new(&partition), Budget::default());
     let found = search(&mut machine(), steps, events, Remember::Verdict, budget);

@@ -71,16 +71,9 @@ pub fn small_object(
             u64::from(draw.call) + u64::from(draw.point) % (u64::from(draw.length) + 1),
             at,
         ));
-        history.operations.push(RecordedOperation {
-            call: u64::from(draw.call),
-            ret: u64::from(draw.call + draw.length),
-            place: None,
-            asked,
-            outcome: Outcome::Unknown,
-            process: 0,
-            key: 0,
-            lines: [0; 2],
-        });
+        let times = (u64::from(draw.call), u64::from(draw.call + draw.length));
+        let recorded = RecordedOperation::of_first_key(0, asked, Outcome::Unknown, times);
+        history.operations.push(recorded);
     }
     points.sort_unstable();
     let mut state = start.clone();

@@ -542,11 +542,8 @@ mod tests {
         let op =
             one("#jepsen.history.Op{:process 3, :value #jepsen.independent.Tuple [:k [1 nil]]}");
         assert_eq!(op.get("process"), Some(&Edn::Integer("3".into())));
-        let mut text = String::new();
-        op.get("value")
-            .expect("the map has a value")
-            .write(&mut text);
-        assert_eq!(text, "[:k,[1,null]]");
+        let value = op.get("value").expect("the map has a value");
+        assert_eq!(value.canonical(), "[:k,[1,null]]");
     }
 
     #[test]
@@ -589,11 +586,7 @@ mod tests {
 
     #[test]
     fn set_is_unordered_and_differs_from_a_vector() {
-        let text = |form: &str| {
-            let mut text = String::new();
-            one(form).write(&mut text);
-            text
-        };
+        let text = |form: &str| one(form).canonical();
         assert_eq!(text("#{1 2}"), text("#{2 1}"));
         assert_ne!(text("#{1 2}"), text("[1 2]"));
     }

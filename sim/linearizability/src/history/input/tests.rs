@@ -22,12 +22,26 @@ fn parsed_as(
         .map_err(|error| error.to_string())
 }
 
+#[track_caller]
+fn register(text: &str) -> RecordedHistory {
+    parsed(text, BuiltinModel::Register).expect(text)
+}
+
+#[track_caller]
+fn register_error(text: &str) -> String {
+    parsed(text, BuiltinModel::Register).expect_err(text)
+}
+
+fn with_initial(value: &str) -> ConventionOverrides {
+    ConventionOverrides {
+        initial: Some(value.into()),
+        ..ConventionOverrides::default()
+    }
+}
+
 #[test]
 fn sets_and_queues_begin_empty() {
-    let wanted = ConventionOverrides {
-        initial: Some("[1]".into()),
-        ..ConventionOverrides::default()
-    };
+    let wanted = with_initial("[1]");
     for (model, f, taken) in [
         (BuiltinModel::Set, "add", false),
         (BuiltinModel::Queue, "enqueue", false),
@@ -97,7 +111,7 @@ fn json_array_reads_like_json_lines() {
         ("[]", "no operation"),
     ];
     for (array, message) in errors {
-        let error = parsed(array, BuiltinModel::Register).expect_err("the array is malformed");
+        let error = register_error(array);
         assert!(error.contains(message), "{array}: {error}");
     }
 }
@@ -166,17 +180,11 @@ fn explicit_fields_of_a_failed_cas_override_the_convention() {
             failed_cas,
             ..ConventionOverrides::default()
         };
-        let input = read_as(
-            text.as_bytes(),
-            Format::Auto,
-            BuiltinModel::Register,
-            &wanted,
-        )
-        .expect("a history");
-        let outcome = |at: usize| match input.history.operations[at].outcome {
+        let history = parsed_as(&text, BuiltinModel::Register, &wanted).expect("a history");
+        let outcome = |at: usize| match history.operations[at].outcome {
             Outcome::Fail => "nothing",
             Outcome::Mismatch => "mismatch",
-            Outcome::Saw(saw) if input.history.values.json(saw).is_object() => "impossible",
+            Outcome::Saw(saw) if history.values.json(saw).is_object() => "impossible",
             Outcome::Saw(_) => "saw",
             other => panic!("{other:?}"),
         };
@@ -203,33 +211,18 @@ fn impossible_mismatch_is_a_violation_in_a_history_with_appends() {
         failed_cas: Some(FailedCas::Mismatch),
         ..ConventionOverrides::default()
     };
-    let input = read_as(
-        text.as_bytes(),
-        Format::Auto,
-        BuiltinModel::Register,
-        &wanted,
-    )
-    .expect("a history");
-    let verdict = check(&input.history, Budget::default()).verdict;
+    let history = parsed_as(text, BuiltinModel::Register, &wanted).expect("a history");
+    let verdict = check(&history, Budget::default()).verdict;
     assert_eq!(verdict, Verdict::NotLinearizable { key: 0 });
 }
 
 #[test]
 fn initial_value_of_a_json_history_is_json() {
     let read = |initial: &str| {
-        let wanted = ConventionOverrides {
-            initial: Some(initial.into()),
-            ..ConventionOverrides::default()
-        };
+        let wanted = with_initial(initial);
         let append = r#"{"process": 1, "type": "invoke", "f": "append", "value": "x"}"#;
-        read_as(
-            append.as_bytes(),
-            Format::Auto,
-            BuiltinModel::Register,
-            &wanted,
-        )
-        .map(|input| input.history.values.json(input.history.initial))
-        .map_err(|error| error.to_string())
+        parsed_as(append, BuiltinModel::Register, &wanted)
+            .map(|history| history.values.json(history.initial))
     };
     assert_eq!(read("\"a\"").expect("a string"), "a");
     assert_eq!(read("null").expect("absent"), serde_json::Value::Null);
@@ -319,17 +312,13 @@ fn errors_name_their_line() {
         ),
         (vec![call, "{nonsense}"], 2, "column"),
     ] {
-        let error = parsed(&lines.join("\n"), BuiltinModel::Register).expect_err(expected_text);
+        let error = register_error(&lines.join("\n"));
         assert!(
             error.starts_with(&format!("line {line}: ")) && error.contains(expected_text),
             "{error} lacks {expected_text} in line {line}"
         );
     }
-    assert!(
-        parsed("\n\n", BuiltinModel::Register)
-            .expect_err("empty")
-            .contains("no operation")
-    );
+    assert!(register_error("\n\n").contains("no operation"));
 }
 
 #[test]
@@ -341,7 +330,7 @@ fn log_lines_become_operations() {
                     - 4 :invoke :write 3\nINFO  jepsen.util - 4 :info :write :timed-out\nINFO  \
                     jepsen.util - 5 :invoke :read nil\nINFO  jepsen.util - 5 :fail :read \
                     :timed-out\n";
-    let history = parsed(text, BuiltinModel::Register).expect("a history");
+    let history = register(text);
     let outcomes: Vec<Outcome> = history
         .operations
         .iter()
@@ -361,8 +350,7 @@ fn log_lines_become_operations() {
         (history.operations[1].call, history.operations[1].ret),
         (4, 6)
     );
-    let error =
-        parsed("INFO jepsen.util - 2 :ok :read 1", BuiltinModel::Register).expect_err("no call");
+    let error = register_error("INFO jepsen.util - 2 :ok :read 1");
     assert!(
         error.starts_with("line 1: process 2 returns without a call"),
         "{error}"
@@ -390,50 +378,25 @@ fn keys_come_from_a_key_field_or_from_tuples() {
         ),
         (1, Outcome::Fail, ABSENT)
     );
-    assert_eq!(
-        parsed(edn, BuiltinModel::Register)
-            .expect("tuples are seen")
-            .keys,
-        history.keys
-    );
+    assert_eq!(register(edn).keys, history.keys, "tuples are seen");
     let pair = "{:process 0, :type :invoke, :f :write, :value [1 2]}";
-    assert_eq!(
-        parsed(pair, BuiltinModel::Register)
-            .expect("a register holds anything")
-            .keys,
-        [ABSENT]
-    );
-    assert!(
-        parsed(kv, BuiltinModel::Register)
-            .expect_err("keys")
-            .contains("--model kv")
-    );
-    assert!(
-        parsed(
-            "[{:process 0, :type :invoke, :f :read}",
-            BuiltinModel::Register
-        )
-        .expect_err("open")
-        .contains("unterminated list")
-    );
+    assert_eq!(register(pair).keys, [ABSENT], "a register holds anything");
+    assert!(register_error(kv).contains("--model kv"));
+    assert!(register_error("[{:process 0, :type :invoke, :f :read}").contains("unterminated list"));
     let twice = "[{:process 0, :type :invoke, :f :read}]\n[{:process 0, :type :ok, :f :read, \
                      :value 1}]";
-    assert!(
-        parsed(twice, BuiltinModel::Register)
-            .expect_err("two lists")
-            .starts_with("line 2: unexpected text after")
-    );
+    assert!(register_error(twice).starts_with("line 2: unexpected text after"));
 }
 
 #[test]
 fn maps_in_one_line_are_in_order() {
     let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
                     :write :value nil} {:process 1 :type :invoke :f :read}]";
-    let history = parsed(text, BuiltinModel::Register).expect("a history");
+    let history = register(text);
     assert!(history.operations[0].ret == 2, "{history:?}");
     let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
                     :write :value nil}\n{:process 1 :type :invoke :f :write :value 2}]";
-    let history = parsed(text, BuiltinModel::Register).expect("a history");
+    let history = register(text);
     assert_eq!(
         (history.operations[0].ret, history.operations[1].call),
         (2, 3)
@@ -443,10 +406,7 @@ fn maps_in_one_line_are_in_order() {
 #[test]
 fn initial_value_of_an_edn_history_is_edn() {
     let read = |initial: &str| {
-        let wanted = ConventionOverrides {
-            initial: Some(initial.into()),
-            ..ConventionOverrides::default()
-        };
+        let wanted = with_initial(initial);
         let text = "{:process 0, :type :invoke, :f :write, :value :a}";
         parsed_as(text, BuiltinModel::Register, &wanted)
     };
@@ -471,7 +431,7 @@ fn nemesis_only_history_is_valid_and_empty() {
         "{:process :nemesis, :type :info, :f :kill, :value nil}",
         "INFO jepsen.util - :nemesis :info :start nil",
     ] {
-        let history = parsed(text, BuiltinModel::Register).expect("a history");
+        let history = register(text);
         assert!(history.operations.is_empty());
     }
     assert!(parsed("", BuiltinModel::Register).is_err());
@@ -481,28 +441,10 @@ fn nemesis_only_history_is_valid_and_empty() {
 fn a_line_that_was_cut_off_is_an_error() {
     let call = "INFO jepsen.util - 0 :invoke :read nil\n";
     assert!(
-        parsed(
-            &format!("{call}INFO jepsen.util - 0 :ok :read"),
-            BuiltinModel::Register
-        )
-        .expect_err("no value")
-        .starts_with("line 2: ")
+        register_error(&format!("{call}INFO jepsen.util - 0 :ok :read")).starts_with("line 2: ")
     );
-    assert!(
-        parsed(
-            "INFO jepsen.util - 0 :invoke :write",
-            BuiltinModel::Register
-        )
-        .expect_err("no value")
-        .starts_with("line 1: ")
-    );
-    assert!(
-        parsed(
-            &format!("{call}WARN jepsen.core - all :ok so far"),
-            BuiltinModel::Register
-        )
-        .is_ok()
-    );
+    assert!(register_error("INFO jepsen.util - 0 :invoke :write").starts_with("line 1: "));
+    register(&format!("{call}WARN jepsen.core - all :ok so far"));
 }
 
 #[test]
