@@ -155,11 +155,7 @@ fn contribution(
             needed: some.iter().filter_map(needs).collect(),
         }
     };
-    let mut contributions: Vec<Contribution> = names.into_iter().map(of).collect();
-    contributions.sort_by_key(|contribution| {
-        std::cmp::Reverse((contribution.needed.len(), contribution.present))
-    });
-    contributions
+    most_needed_first(names.into_iter().map(of).collect())
 }
 
 /// Evaluates a property of which each run has exactly one value: its scenario or its strategy.
@@ -180,10 +176,11 @@ fn shares(
             .map(|row| format!("{} ({})", row.bug, row.detections))
             .collect(),
     };
-    let mut contributions: Vec<Contribution> = names.into_iter().map(of).collect();
-    contributions.sort_by_key(|contribution| {
-        std::cmp::Reverse((contribution.needed.len(), contribution.present))
-    });
+    most_needed_first(names.into_iter().map(of).collect())
+}
+
+fn most_needed_first(mut contributions: Vec<Contribution>) -> Vec<Contribution> {
+    contributions.sort_by_key(|it| std::cmp::Reverse((it.needed.len(), it.present)));
     contributions
 }
 

@@ -337,6 +337,7 @@ impl Display for Comparison {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::tests::assert_contains;
 
     fn run(seed: u64, verdict: Verdict, answers: &str, answered: u64) -> RunRecord {
         let mut record = RunRecord::blank("a/b", seed, verdict);
@@ -365,10 +366,7 @@ mod tests {
         assert_eq!(difference.worst, []);
         assert!((difference.sides[0].messages - 6.0).abs() < 1e-9);
         let text = difference.to_string();
-        assert!(
-            text.contains("differ in 0 of 2 runs (0 per million);"),
-            "{text}"
-        );
+        assert_contains(&text, "differ in 0 of 2 runs (0 per million);");
     }
 
     #[test]
@@ -390,15 +388,9 @@ mod tests {
         let worst: Vec<u64> = difference.worst.iter().map(|parted| parted.seed).collect();
         assert_eq!(worst, [2, 3]);
         let text = difference.to_string();
-        assert!(
-            text.contains(" in 2 of 3 runs (666,667 per million);"),
-            "{text}"
-        );
-        assert!(text.contains("  1 pass -> safety (agreement)\n"), "{text}");
-        assert!(
-            text.contains("a/b seed 3: pass, with different results"),
-            "{text}"
-        );
-        assert!(text.contains("2 runs on one side only"), "{text}");
+        assert_contains(&text, " in 2 of 3 runs (666,667 per million);");
+        assert_contains(&text, "  1 pass -> safety (agreement)\n");
+        assert_contains(&text, "a/b seed 3: pass, with different results");
+        assert_contains(&text, "2 runs on one side only");
     }
 }

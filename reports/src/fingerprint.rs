@@ -301,18 +301,13 @@ mod tests {
     #[test]
     fn check_wording_and_panic_location_affect_the_fingerprint() {
         let base = fingerprint("panic", "index out of bounds (engine/src/a.rs:10)");
-        assert_ne!(
-            base,
-            fingerprint("panic", "index out of bounds (engine/src/a.rs:11)")
-        );
-        assert_ne!(
-            base,
-            fingerprint("panic", "index in bounds (engine/src/a.rs:10)")
-        );
-        assert_ne!(
-            base,
-            fingerprint("crash", "index out of bounds (engine/src/a.rs:10)")
-        );
+        for (check, message) in [
+            ("panic", "index out of bounds (engine/src/a.rs:11)"),
+            ("panic", "index in bounds (engine/src/a.rs:10)"),
+            ("crash", "index out of bounds (engine/src/a.rs:10)"),
+        ] {
+            assert_ne!(base, fingerprint(check, message), "{check}: {message}");
+        }
     }
 
     #[test]

@@ -122,6 +122,7 @@ mod tests {
     use crate::record::Verdict;
     use crate::summary::{ResourceUsage, ScenarioRequirements};
     use crate::tally::Tally;
+    use crate::text::tests::assert_contains;
 
     const FIRES: &str = "kill (step 1, line 5)";
     const IDLE: &str = "kill (step 2, line 9)";
@@ -152,11 +153,8 @@ mod tests {
             // Markdown quotes names with apostrophes.
             crate::markdown::summary(&summary, "a").replace('\'', "`"),
         ] {
-            assert!(text.contains("`repaired` in 30 runs of a"), "{text}");
-            assert!(
-                text.contains(&format!("`{IDLE}` in 30 runs of a")),
-                "{text}"
-            );
+            assert_contains(&text, "`repaired` in 30 runs of a");
+            assert_contains(&text, &format!("`{IDLE}` in 30 runs of a"));
             assert!(!text.contains(FIRES), "{text}");
         }
         assert_eq!(summary.faults, BTreeMap::from([("kill".to_owned(), 60)]));

@@ -40,27 +40,10 @@ pub fn annotations_with(
         let file = file_of(&failure.scenario).map_or_else(String::new, |file| {
             format!("file={},line=1,", property(&file))
         });
-        format!(
-            "::error {file}title={}::{}",
-            property(&run_name(&failure.scenario, failure.seed)),
-            data(&format!(
-                "{}: {}",
-                CHECKS.shown(&failure.check),
-                untagged(&failure.message)
-            ))
-        )
+        format!("::error {file}{}", title_and_message(failure))
     });
-    let undecided = summary.undecided.iter().map(|failure| {
-        format!(
-            "::warning title={}::{}",
-            property(&run_name(&failure.scenario, failure.seed)),
-            data(&format!(
-                "{}: {}",
-                CHECKS.shown(&failure.check),
-                untagged(&failure.message)
-            ))
-        )
-    });
+    let undecided = summary.undecided.iter();
+    let undecided = undecided.map(|it| format!("::warning {}", title_and_message(it)));
     let vacuous = summary
         .vacuous
         .iter()
@@ -72,6 +55,13 @@ pub fn annotations_with(
         .chain(warnings)
         .take(ANNOTATIONS_MAX)
         .collect()
+}
+
+fn title_and_message(failure: &Failure) -> String {
+    let title = property(&run_name(&failure.scenario, failure.seed));
+    let check = CHECKS.shown(&failure.check);
+    let message = data(&format!("{check}: {}", untagged(&failure.message)));
+    format!("title={title}::{message}")
 }
 
 /// Rewrites text so that a GitHub Actions runner finds no workflow command in it.

@@ -264,6 +264,7 @@ pub fn markdown(rows: &[HuntRow]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::tests::assert_contains;
 
     fn card() -> HuntedBug {
         let text = |text: &str| text.to_owned();
@@ -317,11 +318,7 @@ mod tests {
             "| a-bug | acceptor | safety | 100 | 10 | 3 | 10.0 % | 4.90..17.6 % | 6.58 | 0.132 | \
              agreement | yes |"
         );
-        assert!(
-            text(&rows).contains("a-bug  acceptor   safety"),
-            "{}",
-            text(&rows)
-        );
+        assert_contains(&text(&rows), "a-bug  acceptor   safety");
     }
 
     #[test]

@@ -249,27 +249,25 @@ mod tests {
     use crate::known::KnownFailure;
     use crate::line::tests::line;
     use crate::record::Verdict;
-    use crate::summary::{ResourceUsage, Vacuity};
+    use crate::summary::ResourceUsage;
     use crate::tally::Tally;
+    use crate::text::tests::{assert_contains, vacuity_of};
 
     #[test]
     fn scenario_is_one_case_that_lists_all_its_failures() {
         let mut tally = Tally::new();
         let bad = |scenario: &str, seed: u64, message: &str| {
-            let mut bad = line(scenario, seed);
-            bad.record.verdict = Verdict::Safety;
-            bad.record.check = Some("linearizability".to_owned());
-            bad.record.message = Some(message.to_owned());
-            bad
+            line(scenario, seed).ending_in(Verdict::Safety, "linearizability", message)
         };
         tally.add(&line("safety/stale-read", 0));
         tally.add(&bad("safety/stale-read", 1, "a stale <read>"));
         tally.add(&bad("safety/stale-read", 2, "a \"lost\" write"));
         tally.add(&bad("smoke/other", 3, "a stale <read>"));
-        let mut unsure = line("smoke/unsure", 4);
-        unsure.record.verdict = Verdict::Inconclusive;
-        unsure.record.check = Some("events".to_owned());
-        unsure.record.message = Some("the budget ran out".to_owned());
+        let unsure = line("smoke/unsure", 4).ending_in(
+            Verdict::Inconclusive,
+            "events",
+            "the budget ran out",
+        );
         tally.add(&unsure);
         tally.add(&line("smoke/well", 5));
         let cost = ResourceUsage {
@@ -293,17 +291,9 @@ mod tests {
             options: " --bug b".to_owned(),
         };
         let known = super::summary(&known, &again);
-        assert!(
-            known.contains("<skipped type=\"linearizability\""),
-            "{known}"
-        );
-        assert!(known.contains("failures=\"1\" errors=\"1\""), "{known}");
-        summary.vacuous = vec![Vacuity {
-            what: "fault".to_owned(),
-            name: "kill".to_owned(),
-            scenario: None,
-            runs: 300,
-        }];
+        assert_contains(&known, "<skipped type=\"linearizability\"");
+        assert_contains(&known, "failures=\"1\" errors=\"1\"");
+        summary.vacuous = vec![vacuity_of("fault", "kill", None, 300)];
         let text = super::summary(&summary, &again);
         let expected = r#"<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="synod" tests="5" failures="3" errors="1" time="0.250">

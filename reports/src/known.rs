@@ -109,10 +109,10 @@ impl KnownFailure {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    fn known(fingerprint: &str, scenarios: &[&str]) -> KnownFailure {
+    pub fn known(fingerprint: &str, scenarios: &[&str]) -> KnownFailure {
         KnownFailure {
             fingerprint: fingerprint.to_owned(),
             scenarios: scenarios.iter().map(ToString::to_string).collect(),

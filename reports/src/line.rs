@@ -80,11 +80,6 @@ pub(crate) mod tests {
     /// Returns a passing run, for the tests of this crate.
     pub fn line(scenario: &str, seed: u64) -> ResultLine {
         ResultLine::new(RunRecord {
-            scenario: scenario.to_owned(),
-            seed,
-            verdict: Verdict::Pass,
-            check: None,
-            message: None,
             digest: format!("{:016x}", seed + 1),
             events: 100,
             messages_delivered: 50,
@@ -118,12 +113,20 @@ pub(crate) mod tests {
                 7,
                 70_000 + u32::try_from(seed).expect("test seeds are small"),
             ],
-            unmatched: Vec::new(),
             first_answers: vec![1500, 2000],
             later_answers: vec![400],
-            service: None,
-            bug: None,
+            ..RunRecord::blank(scenario, seed, Verdict::Pass)
         })
+    }
+
+    impl ResultLine {
+        /// Returns this run with `verdict`, as reported by `check`.
+        pub(crate) fn ending_in(mut self, verdict: Verdict, check: &str, message: &str) -> Self {
+            self.record.verdict = verdict;
+            self.record.check = Some(check.to_owned());
+            self.record.message = Some(message.to_owned());
+            self
+        }
     }
 
     #[test]

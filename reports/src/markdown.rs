@@ -132,6 +132,7 @@ fn clipped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::text::tests::{assert_contains, vacuity_of};
 
     #[test]
     fn summary_lists_failures() {
@@ -143,12 +144,10 @@ mod tests {
             ),
             "{text}"
         );
-        assert!(
-            text.contains(
-                "| safety | linearizability | 1 | safety/stale-read seed 1 | key \"x\": read &lt;2&gt; \
-                 &amp; found 1 |"
-            ),
-            "{text}"
+        assert_contains(
+            &text,
+            "| safety | linearizability | 1 | safety/stale-read seed 1 | key \"x\": read &lt;2&gt; \
+                 &amp; found 1 |",
         );
     }
 
@@ -160,16 +159,14 @@ mod tests {
         summary.unjudged = missing.collect();
         let text = super::summary(&summary, "x");
         assert!(text.lines().count() <= 25, "{text}");
-        assert!(
-            text.contains("35 more failures") && text.contains("35 more notes"),
-            "{text}"
-        );
+        assert_contains(&text, "35 more failures");
+        assert_contains(&text, "35 more notes");
     }
 
     #[test]
     fn user_text_is_never_markup() {
         use crate::known::KnownFailure;
-        use crate::summary::{FailureRateBound, Vacuity};
+        use crate::summary::FailureRateBound;
 
         let evil = || "x\r# <b>[link](y)</b> | `".to_owned();
         let mut summary = crate::text::tests::example();
@@ -182,12 +179,7 @@ mod tests {
             until: evil(),
             runs: 0,
         }];
-        summary.vacuous = vec![Vacuity {
-            what: "fault".to_owned(),
-            name: "kill".to_owned(),
-            scenario: Some(evil()),
-            runs: 200,
-        }];
+        summary.vacuous = vec![vacuity_of("fault", "kill", Some(&evil()), 200)];
         summary.scenarios.insert(evil(), Default::default());
         let clean = FailureRateBound {
             runs: 200,

@@ -382,17 +382,18 @@ fn counts(counts: &BTreeMap<String, u64>, aliases: Aliases) -> String {
 pub(crate) mod tests {
     use super::*;
     use crate::line::tests::line;
-    use crate::summary::{ResourceUsage, ScenarioRequirements};
+    use crate::summary::ResourceUsage;
     use crate::tally::Tally;
 
     /// Returns the summary of three runs with one failure, for the renderers' tests.
     pub fn example() -> Summary {
         let mut tally = Tally::new();
         tally.add(&line("safety/stale-read", 0));
-        let mut bad = line("safety/stale-read", 1);
-        bad.record.verdict = Verdict::Safety;
-        bad.record.check = Some("linearizability".to_owned());
-        bad.record.message = Some("key \"x\": read <2> & found 1".to_owned());
+        let bad = line("safety/stale-read", 1).ending_in(
+            Verdict::Safety,
+            "linearizability",
+            "key \"x\": read <2> & found 1",
+        );
         tally.add(&bad);
         tally.add(&line("smoke/one", 2));
         let cost = ResourceUsage {
@@ -401,13 +402,23 @@ pub(crate) mod tests {
             peak_rss_bytes: Some(12_345_678),
             by_scenario: BTreeMap::new(),
         };
-        let mut summary = tally.finish(
-            &BTreeMap::<String, ScenarioRequirements>::new(),
-            cost,
-            false,
-        );
+        let mut summary = tally.finish(&BTreeMap::new(), cost, false);
         summary.failures[0].repro = Some("failures/x/repro.toml".to_owned());
         summary
+    }
+
+    pub fn vacuity_of(what: &str, name: &str, scenario: Option<&str>, runs: u64) -> Vacuity {
+        Vacuity {
+            what: what.to_owned(),
+            name: name.to_owned(),
+            scenario: scenario.map(str::to_owned),
+            runs,
+        }
+    }
+
+    #[track_caller]
+    pub fn assert_contains(text: &str, part: &str) {
+        assert!(text.contains(part), "{part:?} is not in:\n{text}");
     }
 
     #[test]
@@ -456,7 +467,7 @@ pub(crate) mod tests {
         let text = verdict(&summary, "x");
         let line = "\n  not checked without a disk reader: reference-model\n  not checked without \
                     instrumentation events: agreement\n";
-        assert!(text.contains(line), "{text}");
+        assert_contains(&text, line);
     }
 
     #[test]
@@ -470,10 +481,7 @@ pub(crate) mod tests {
         planned.extend(["disk-full", "kill", "pause"].map(|kind| (kind.to_owned(), 1)));
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
         let text = verdict(&summary, "x");
-        assert!(
-            text.contains("\n  disk-full, pause took effect in no run\n"),
-            "{text}"
-        );
+        assert_contains(&text, "\n  disk-full, pause took effect in no run\n");
     }
 
     #[test]
@@ -510,22 +518,12 @@ pub(crate) mod tests {
 
     #[test]
     fn vacuity_includes_a_bound_on_the_rate() {
-        let fault = Vacuity {
-            what: "fault".to_owned(),
-            name: "bit-rot".to_owned(),
-            scenario: Some("a".to_owned()),
-            runs: 200,
-        };
+        let fault = vacuity_of("fault", "bit-rot", Some("a"), 200);
         assert_eq!(
             vacuity(&fault),
             "fault `bit-rot` was planned in 200 runs of a and never took effect (rate below 1.49 %)"
         );
-        let milestone = Vacuity {
-            what: "milestone".to_owned(),
-            name: "led".to_owned(),
-            scenario: None,
-            runs: 200,
-        };
+        let milestone = vacuity_of("milestone", "led", None, 200);
         assert_eq!(
             vacuity(&milestone),
             "milestone `led` was reached in none of 200 runs of all scenarios (rate below \

@@ -320,6 +320,7 @@ pub struct Explanation {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::tests::assert_contains;
 
     #[test]
     fn array_rows_round_trip() {
@@ -348,10 +349,7 @@ mod tests {
             ..Page::default()
         };
         let json = serde_json::to_string(&page).expect("plain data");
-        assert!(
-            json.contains("[1,2,3,[4,40],[[5,50],[9,90]],[6,7],0]"),
-            "{json}"
-        );
+        assert_contains(&json, "[1,2,3,[4,40],[[5,50],[9,90]],[6,7],0]");
         let back: Page = serde_json::from_str(&json).expect("the JSON is valid");
         assert_eq!(back, page);
     }

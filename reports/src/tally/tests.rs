@@ -1,8 +1,10 @@
 //! Tests of aggregation, vacuity and expected failures.
 
 use super::*;
+use crate::known::tests::known;
 use crate::line::tests::line;
 use crate::summary::SweepOutcome;
+use crate::text::tests::{assert_contains, vacuity_of};
 
 /// Returns the vacuities of `runs` passing runs, in `some` of which `stability` made a comparison.
 fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
@@ -11,7 +13,7 @@ fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
         line.record.checks = BTreeMap::from([("stability".to_owned(), u64::from(seed < some))]);
         line
     });
-    summary(lines, &BTreeMap::new()).vacuous
+    summary(lines).vacuous
 }
 
 #[test]
@@ -19,16 +21,8 @@ fn check_with_almost_no_comparisons_makes_a_sweep_vacuous() {
     assert!(compared(199, 0).is_empty(), "199 runs are too few");
     assert!(compared(200, 3).is_empty());
     for some in [0, 2] {
-        let found = compared(200, some);
-        assert_eq!(found.len(), 1);
-        let Vacuity {
-            what,
-            name,
-            scenario,
-            runs,
-        } = &found[0];
-        assert_eq!((&**what, &**name, *runs), ("check", "stability", 200));
-        assert_eq!(scenario.as_deref(), Some("safety/x"));
+        let expected = vacuity_of("check", "stability", Some("safety/x"), 200);
+        assert_eq!(compared(200, some), [expected]);
     }
 }
 
@@ -39,18 +33,37 @@ fn failing_runs_do_not_make_a_check_vacuous() {
         line.record.checks = BTreeMap::from([("stability".to_owned(), 0)]);
         line
     });
-    assert!(summary(lines, &BTreeMap::new()).vacuous.is_empty());
+    assert!(summary(lines).vacuous.is_empty());
 }
 
 fn failing(seed: u64, check: &str, message: &str) -> ResultLine {
-    let mut line = line("safety/x", seed);
-    line.record.verdict = Verdict::Safety;
-    line.record.check = Some(check.to_owned());
-    line.record.message = Some(message.to_owned());
-    line
+    line("safety/x", seed).ending_in(Verdict::Safety, check, message)
 }
 
-fn summary(
+/// Requires that `scenario` violates linearizability in at least this share of its runs.
+fn expecting_failure(scenario: &str, at_least_ppm: u32) -> BTreeMap<String, ScenarioRequirements> {
+    let demand = ScenarioRequirements {
+        expect_failure: Some("linearizability".to_owned()),
+        at_least_ppm,
+        ..ScenarioRequirements::default()
+    };
+    BTreeMap::from([(scenario.to_owned(), demand)])
+}
+
+fn junit(summary: &Summary) -> String {
+    let replay = crate::junit::ReplayCommand {
+        program: "synod".to_owned(),
+        folder: ".".to_owned(),
+        ..Default::default()
+    };
+    crate::junit::summary(summary, &replay)
+}
+
+fn summary(lines: impl IntoIterator<Item = ResultLine>) -> Summary {
+    summary_with(lines, &BTreeMap::new())
+}
+
+fn summary_with(
     lines: impl IntoIterator<Item = ResultLine>,
     demands: &BTreeMap<String, ScenarioRequirements>,
 ) -> Summary {
@@ -68,7 +81,7 @@ fn inconclusive_runs_are_reported_but_are_not_failures() {
         line.record.verdict = Verdict::Inconclusive;
         line
     });
-    let summary = summary(lines, &BTreeMap::new());
+    let summary = summary(lines);
     assert!(summary.failures.is_empty());
     let [undecided] = &summary.undecided[..] else {
         panic!("{:?}", summary.undecided)
@@ -91,7 +104,7 @@ fn undecided_runs_do_not_lower_the_failure_rate_bound() {
         });
         (0..50).map(|seed| line("a", seed)).chain(undecided)
     };
-    let risk = |undecided| summary(lines(undecided), &BTreeMap::new()).residual_risk;
+    let risk = |undecided| summary(lines(undecided)).residual_risk;
     assert!(risk(0) > 0.0 && risk(0) < 0.1);
     assert_eq!(risk(0).to_bits(), risk(500).to_bits());
 }
@@ -102,7 +115,7 @@ fn expected_failures_do_not_lower_the_failure_rate_bound() {
         expected: Some(true),
         ..line("a", seed)
     });
-    assert!(summary(lines, &BTreeMap::new()).residual_risk >= 1.0);
+    assert!(summary(lines).residual_risk >= 1.0);
 }
 
 #[test]
@@ -120,11 +133,11 @@ fn groups_with_enough_runs_and_no_failure_get_a_bound() {
     let names = |change: &dyn Fn(&mut ResultLine)| {
         let mut lines = all();
         change(&mut lines[7]);
-        let found = summary(lines, &BTreeMap::new()).without_failure;
+        let found = summary(lines).without_failure;
         [found.scenarios, found.strategies].map(|clean| clean.into_keys().collect::<Vec<_>>())
     };
     assert_eq!(names(&|_| ()), [["enough"], ["random"]]);
-    let (found, series) = (summary(all(), &BTreeMap::new()), Default::default());
+    let (found, series) = (summary(all()), Default::default());
     let page = crate::overview::Overview::new(&found, &series, "x").html();
     assert!(page.contains("random</td><td>below 0.994 %, from 300 seeds"));
     assert!(page.contains("<td>below 0.994 %</td>"));
@@ -143,7 +156,7 @@ fn groups_with_enough_runs_and_no_failure_get_a_bound() {
         expected: Some(true),
         ..line
     });
-    let found = summary(expects, &BTreeMap::new()).without_failure;
+    let found = summary(expects).without_failure;
     assert_eq!(found, WithoutFailure::default());
 }
 
@@ -152,7 +165,7 @@ fn failing_runs_are_grouped_by_fingerprint() {
     let lines = (0..37)
         .map(|seed| failing(seed, "agreement", &format!("slot {seed}: two values")))
         .chain([failing(90, "linearizability", "no order")]);
-    let summary = summary(lines, &BTreeMap::new());
+    let summary = summary(lines);
     assert_eq!(summary.verdicts.safety, 38);
     let seen: Vec<_> = summary
         .failures
@@ -164,8 +177,7 @@ fn failing_runs_are_grouped_by_fingerprint() {
 
 #[test]
 fn the_digest_depends_on_every_run_and_on_the_order() {
-    let of =
-        |seeds: &[u64]| summary(seeds.iter().map(|seed| line("a", *seed)), &BTreeMap::new()).digest;
+    let of = |seeds: &[u64]| summary(seeds.iter().map(|seed| line("a", *seed))).digest;
     assert_eq!(of(&[1, 2, 3]), of(&[1, 2, 3]));
     assert_ne!(of(&[1, 2, 3]), of(&[1, 3, 2]));
     assert_ne!(of(&[1, 2, 3]), of(&[1, 2]));
@@ -180,20 +192,10 @@ fn a_fault_that_never_took_effect_is_vacuous_only_with_enough_runs() {
             line
         })
     };
-    assert_eq!(
-        summary(runs(VACUITY_RUNS_MIN - 1), &BTreeMap::new()).vacuous,
-        []
-    );
-    let found = summary(runs(VACUITY_RUNS_MIN), &BTreeMap::new()).vacuous;
-    assert_eq!(
-        found,
-        [Vacuity {
-            what: "fault".to_owned(),
-            name: "bit-rot".to_owned(),
-            scenario: Some("safety/x".to_owned()),
-            runs: VACUITY_RUNS_MIN
-        }]
-    );
+    assert_eq!(summary(runs(VACUITY_RUNS_MIN - 1)).vacuous, []);
+    let found = summary(runs(VACUITY_RUNS_MIN)).vacuous;
+    let expected = vacuity_of("fault", "bit-rot", Some("safety/x"), VACUITY_RUNS_MIN);
+    assert_eq!(found, [expected]);
 }
 
 #[test]
@@ -203,7 +205,7 @@ fn vacuity_of_a_fault_is_also_checked_across_scenarios() {
         line.planned = vec!["bit-rot".to_owned()];
         line
     });
-    let found = summary(runs, &BTreeMap::new()).vacuous;
+    let found = summary(runs).vacuous;
     assert_eq!(found.len(), 1);
     assert_eq!(
         (found[0].scenario.clone(), found[0].runs),
@@ -218,7 +220,7 @@ fn a_milestone_that_no_run_reached_is_vacuous() {
         ..ScenarioRequirements::default()
     };
     let demands = BTreeMap::from([("a".to_owned(), demand)]);
-    let found = summary((0..VACUITY_RUNS_MIN).map(|seed| line("a", seed)), &demands).vacuous;
+    let found = summary_with((0..VACUITY_RUNS_MIN).map(|seed| line("a", seed)), &demands).vacuous;
     assert_eq!(
         found
             .iter()
@@ -230,12 +232,7 @@ fn a_milestone_that_no_run_reached_is_vacuous() {
 
 #[test]
 fn expected_failure_must_reach_its_required_rate() {
-    let demand = ScenarioRequirements {
-        expect_failure: Some("linearizability".to_owned()),
-        at_least_ppm: 100_000,
-        ..ScenarioRequirements::default()
-    };
-    let demands = BTreeMap::from([("a".to_owned(), demand)]);
+    let demands = expecting_failure("a", 100_000);
     let runs = |every: u64| {
         (0..400).map(move |seed| {
             let mut line = line("a", seed);
@@ -243,8 +240,8 @@ fn expected_failure_must_reach_its_required_rate() {
             line
         })
     };
-    assert_eq!(summary(runs(10), &demands).verdicts.pass, 400);
-    let seldom = summary(runs(11), &demands);
+    assert_eq!(summary_with(runs(10), &demands).verdicts.pass, 400);
+    let seldom = summary_with(runs(11), &demands);
     assert_eq!(
         (seldom.verdicts.pass, seldom.verdicts.expectation),
         (37, 363)
@@ -254,12 +251,7 @@ fn expected_failure_must_reach_its_required_rate() {
 
 #[test]
 fn missing_expected_failure_is_reported_and_can_be_known() {
-    let demand = ScenarioRequirements {
-        expect_failure: Some("linearizability".to_owned()),
-        at_least_ppm: 500_000,
-        ..ScenarioRequirements::default()
-    };
-    let demands = BTreeMap::from([("safety/x".to_owned(), demand)]);
+    let demands = expecting_failure("safety/x", 500_000);
     let lines = || {
         let other = failing(7, "agreement", "two values");
         let rest = (8..60).map(|seed| line("safety/x", seed));
@@ -268,7 +260,7 @@ fn missing_expected_failure_is_reported_and_can_be_known() {
             ..line
         })
     };
-    let found = summary(lines(), &demands);
+    let found = summary_with(lines(), &demands);
     let verdicts = &found.verdicts;
     assert_eq!(
         (verdicts.pass, verdicts.safety, verdicts.expectation),
@@ -276,25 +268,9 @@ fn missing_expected_failure_is_reported_and_can_be_known() {
     );
     let missing = &found.failures[1];
     assert_eq!((missing.seed, missing.count), (8, 52));
-    let junit = crate::junit::summary(
-        &found,
-        &crate::junit::ReplayCommand {
-            program: "synod".to_owned(),
-            folder: ".".to_owned(),
-            ..crate::junit::ReplayCommand::default()
-        },
-    );
-    assert!(
-        junit.contains("expected-failure in 52 of 53 runs"),
-        "{junit}"
-    );
-    let known = KnownFailure {
-        fingerprint: missing.fingerprint.clone(),
-        scenarios: Vec::new(),
-        reason: "#7".to_owned(),
-        until: "2030-01-01".to_owned(),
-        runs: 0,
-    };
+    let junit = junit(&found);
+    assert_contains(&junit, "expected-failure in 52 of 53 runs");
+    let known = known(&missing.fingerprint, &[]);
     let mut tally = Tally::with_known_failures(&[known]);
     for line in lines().skip(1) {
         tally.add(&line);
@@ -309,19 +285,11 @@ fn missing_expected_failure_is_reported_and_can_be_known() {
 #[test]
 fn failure_known_in_one_scenario_still_fails_in_another() {
     let stalls = |scenario: &str, seed| {
-        let mut line = line(scenario, seed);
-        line.record.verdict = Verdict::Liveness;
-        line.record.check = Some("progress".to_owned());
-        line.record.message = Some(format!("0 of {seed} clients"));
-        line
+        let message = format!("0 of {seed} clients");
+        line(scenario, seed).ending_in(Verdict::Liveness, "progress", &message)
     };
-    let mut tally = Tally::with_known_failures(&[KnownFailure {
-        fingerprint: fingerprint("progress", "0 of 1 clients"),
-        scenarios: vec!["slow".to_owned()],
-        reason: "#7".to_owned(),
-        until: "2030-01-01".to_owned(),
-        runs: 0,
-    }]);
+    let stall = known(&fingerprint("progress", "0 of 1 clients"), &["slow"]);
+    let mut tally = Tally::with_known_failures(&[stall]);
     let finish = |tally: &Tally| tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
     assert!(tally.add(&stalls("slow", 1)));
     assert!(!tally.add(&stalls("slow", 2)));
@@ -347,18 +315,13 @@ fn failure_known_in_one_scenario_still_fails_in_another() {
 
 #[test]
 fn frequent_expected_failure_is_checked_after_few_runs() {
-    let demand = ScenarioRequirements {
-        expect_failure: Some("linearizability".to_owned()),
-        at_least_ppm: 500_000,
-        ..ScenarioRequirements::default()
-    };
-    let demands = BTreeMap::from([("a".to_owned(), demand)]);
+    let demands = expecting_failure("a", 500_000);
     let missed = |runs: u64| {
         let lines = (0..runs).map(|seed| ResultLine {
             expected: Some(false),
             ..line("a", seed)
         });
-        summary(lines, &demands).verdicts.expectation
+        summary_with(lines, &demands).verdicts.expectation
     };
     assert_eq!((missed(39), missed(40)), (0, 40));
 }
@@ -368,7 +331,7 @@ fn lost_run_is_a_failure_distinct_from_a_panic() {
     let mut hung = line("a", 1);
     hung.record.verdict = Verdict::Lost;
     hung.record.check = Some("hang".to_owned());
-    let summary = summary([line("a", 0), hung], &BTreeMap::new());
+    let summary = summary([line("a", 0), hung]);
     let verdicts = &summary.verdicts;
     assert_eq!(
         (verdicts.lost, verdicts.panic, verdicts.failed()),
@@ -383,24 +346,14 @@ fn lost_run_is_a_failure_distinct_from_a_panic() {
     );
     let title = "the default suite";
     let text = crate::text::verdict(&summary, title);
-    assert!(
-        text.contains("1 pass, 1 lost\n  lost `hang` in 1 run"),
-        "{text}"
-    );
+    assert_contains(&text, "1 pass, 1 lost\n  lost `hang` in 1 run");
     let markdown = crate::markdown::summary(&summary, title);
     assert!(
         markdown.starts_with("# Synod: failed\n") && markdown.contains("| lost | hang | 1 |"),
         "{markdown}"
     );
-    let junit = crate::junit::summary(
-        &summary,
-        &crate::junit::ReplayCommand {
-            program: "synod".to_owned(),
-            folder: ".".to_owned(),
-            ..crate::junit::ReplayCommand::default()
-        },
-    );
-    assert!(junit.contains(r#"<failure type="hang""#), "{junit}");
+    let junit = junit(&summary);
+    assert_contains(&junit, r#"<failure type="hang""#);
     let json: serde_json::Value = serde_json::from_str(&summary.to_json()).expect("is JSON");
     assert_eq!(
         (&json["verdicts"]["lost"], &json["verdicts"]["panic"]),
@@ -413,7 +366,7 @@ fn nondeterminism_is_counted_separately_from_failures() {
     let mut two = line("a", 1);
     two.twice = true;
     two.record.verdict = Verdict::Nondeterministic;
-    let summary = summary([line("a", 0), two], &BTreeMap::new());
+    let summary = summary([line("a", 0), two]);
     assert_eq!(
         summary.determinism,
         Determinism {
