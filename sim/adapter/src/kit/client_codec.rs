@@ -71,11 +71,7 @@ impl ClientCodec for PlainCodec {
             ..
         } = unpack(strip_checksum(bytes)?)?;
         let session = Session(session);
-        let refused = |refusal| ClientReply::Refused {
-            session,
-            sequence,
-            refusal,
-        };
+        let refused = |refusal| ClientReply::refused(session, sequence, refusal);
         Some(match kind {
             OPEN => ClientReply::Registered {
                 nonce: sequence,
@@ -338,11 +334,7 @@ mod tests {
             Refusal::Never,
             Refusal::SessionGone,
         ];
-        let refused = |refusal| ClientReply::Refused {
-            session: Session(3),
-            sequence: 4,
-            refusal,
-        };
+        let refused = |refusal| ClientReply::refused(Session(3), 4, refusal);
         let opened = ClientReply::Registered {
             nonce: 9,
             session: Session(3),

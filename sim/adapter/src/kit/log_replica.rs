@@ -601,13 +601,8 @@ mod tests {
                 Vec::new(),
             );
             assert_eq!(world.step(Input::Boot { entropy }), []);
-            assert_eq!(
-                world.disk(Ok(DiskOk::Names(vec![
-                    LogReplica::<Alone>::format(setup).0
-                ]))),
-                []
-            );
-            let file = LogReplica::<Alone>::format(setup).1;
+            let (name, file) = LogReplica::<Alone>::format(setup);
+            assert_eq!(world.disk(Ok(DiskOk::Names(vec![name]))), []);
             assert_eq!(world.disk(Ok(DiskOk::Data(file.into()))), []);
             assert_eq!(world.until_stored(), [Output::Ready]);
             world

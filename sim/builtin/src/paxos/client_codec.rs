@@ -35,13 +35,9 @@ pub struct KeyValueCodec;
 
 impl ClientCodec for KeyValueCodec {
     fn register(&self, nonce: u64) -> Option<Bytes> {
-        Some(encode_request(
-            &mut Vec::with_capacity(FRAME_CAPACITY),
-            ClusterId(CLUSTER_ID),
-            &Request::Register {
-                nonce: nonce & !READ_FLAG,
-            },
-        ))
+        Some(request_frame(&Request::Register {
+            nonce: nonce & !READ_FLAG,
+        }))
     }
 
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes {
@@ -59,11 +55,7 @@ impl ClientCodec for KeyValueCodec {
             answered_below: Sequence(answered_below),
             operation: operation.into(),
         };
-        encode_request(
-            &mut Vec::with_capacity(FRAME_CAPACITY),
-            ClusterId(CLUSTER_ID),
-            &request,
-        )
+        request_frame(&request)
     }
 
     fn leader_read(&self, session: Session, sequence: u64, key: &[u8]) -> Option<Bytes> {
@@ -99,6 +91,7 @@ impl ClientCodec for KeyValueCodec {
             RequestId::Nonce(nonce) => decode_read_nonce(nonce).unwrap_or((Session(0), nonce)),
             RequestId::Numbered(session, sequence) => (Session(session.0), sequence.0),
         };
+        let refused = |refusal| ClientReply::refused(session, sequence, refusal);
         Some(match reply.outcome {
             Outcome::Registered(opened) => ClientReply::Registered {
                 nonce: sequence,
@@ -119,26 +112,10 @@ impl ClientCodec for KeyValueCodec {
                     result: decode(&result)?,
                 }
             }
-            Outcome::NotLeader { hint } => ClientReply::Refused {
-                session,
-                sequence,
-                refusal: Refusal::Retry(hint.map(|node| Node(node.0))),
-            },
-            Outcome::Busy => ClientReply::Refused {
-                session,
-                sequence,
-                refusal: Refusal::Retry(None),
-            },
-            Outcome::TooLarge => ClientReply::Refused {
-                session,
-                sequence,
-                refusal: Refusal::Never,
-            },
-            Outcome::SessionGone => ClientReply::Refused {
-                session,
-                sequence,
-                refusal: Refusal::SessionGone,
-            },
+            Outcome::NotLeader { hint } => refused(Refusal::Retry(hint.map(|node| Node(node.0)))),
+            Outcome::Busy => refused(Refusal::Retry(None)),
+            Outcome::TooLarge => refused(Refusal::Never),
+            Outcome::SessionGone => refused(Refusal::SessionGone),
         })
     }
 
@@ -163,11 +140,7 @@ fn confirmed_read(session: Session, sequence: u64, key: &[u8]) -> Bytes {
         nonce: read_nonce(session, sequence),
         operation: operation.into(),
     };
-    encode_request(
-        &mut Vec::with_capacity(FRAME_CAPACITY),
-        ClusterId(CLUSTER_ID),
-        &request,
-    )
+    request_frame(&request)
 }
 
 const fn read_nonce(session: Session, sequence: u64) -> u64 {
@@ -204,4 +177,9 @@ pub(crate) fn decode(result: &[u8]) -> Option<Return> {
         OperationResult::Mismatch(value) => Return::Mismatch(value.map(Text::from)),
         OperationResult::Malformed => return None,
     })
+}
+
+fn request_frame(request: &Request) -> Bytes {
+    let mut buffer = Vec::with_capacity(FRAME_CAPACITY);
+    encode_request(&mut buffer, ClusterId(CLUSTER_ID), request)
 }

@@ -363,6 +363,11 @@ mod tests {
 
     const ROUND: [u8; 8] = 6u64.to_le_bytes();
 
+    /// Encodes a peer message whose `fields` follow the ballot 6.r2.
+    fn peer_frame(kind: u8, fields: &[&[u8]]) -> Vec<u8> {
+        frame(CLASS_PEER, kind, &[&ROUND, &[1], &fields.concat()])
+    }
+
     fn n(word: u64) -> [u8; 8] {
         word.to_le_bytes()
     }
@@ -378,12 +383,9 @@ mod tests {
             let length = u32::try_from(value.len()).unwrap().to_le_bytes();
             [&n(slot)[..], &n(5), &[node, chosen], &length, value].concat()
         };
-        frame(
-            CLASS_PEER,
+        peer_frame(
             kind::PROMISE,
             &[
-                &ROUND,
-                &[1],
                 &n(40),
                 &[1],
                 &n(50),
@@ -432,28 +434,20 @@ mod tests {
         };
         assert_eq!(SynodReader.claim(&promise_chunk()), promise);
         assert_eq!(SynodReader.describe(&promise_chunk()), Some(expected));
-        let last = frame(CLASS_PEER, kind::PROMISE, &[&ROUND, &[1], &n(40), &[0; 21]]);
+        let last = peer_frame(kind::PROMISE, &[&n(40), &[0; 21]]);
         let empty = Promise {
             ballot: (6, 1),
             from: 40,
             ..Promise::default()
         };
         assert_eq!(SynodReader.claim(&last), Claim::Promise(empty));
-        let accepted = frame(
-            CLASS_PEER,
-            kind::ACCEPTED,
-            &[&ROUND, &[1], &2u32.to_le_bytes(), &n(3), &n(5)],
-        );
+        let accepted = peer_frame(kind::ACCEPTED, &[&2u32.to_le_bytes(), &n(3), &n(5)]);
         assert_eq!(
             SynodReader.claim(&accepted),
             Claim::Votes((6, 1), vec![3, 5])
         );
         assert_eq!(SynodReader.describe(&accepted).unwrap().slot, Some(3));
-        let accept = frame(
-            CLASS_PEER,
-            kind::ACCEPT,
-            &[&ROUND, &[1], &n(7), &n(5), &3u32.to_le_bytes(), b"abc"],
-        );
+        let accept = peer_frame(kind::ACCEPT, &[&n(7), &n(5), &3u32.to_le_bytes(), b"abc"]);
         let proposal = Claim::Proposal {
             ballot: (6, 1),
             slot: 7,
@@ -466,7 +460,7 @@ mod tests {
         );
         let claims = [kind::PROMISE, kind::ACCEPT, kind::ACCEPTED];
         for kind in (1..=12).filter(|kind| !claims.contains(kind)) {
-            let message = frame(CLASS_PEER, kind, &[&ROUND, &[1], &[0; 40]]);
+            let message = peer_frame(kind, &[&[0; 40]]);
             assert_eq!(SynodReader.claim(&message), Claim::Nothing);
             assert_eq!(
                 SynodReader.describe(&message).unwrap().kind,
@@ -489,24 +483,15 @@ mod tests {
             assert_eq!(SynodReader.describe(&promise[..at]), None);
             assert_eq!(SynodReader.claim(&promise[..at]), Claim::Nothing);
         }
-        assert_eq!(
-            SynodReader.describe(&frame(CLASS_PEER, u8::MAX, &[&ROUND, &[1]])),
-            None
-        );
-        assert_eq!(
-            SynodReader.describe(&frame(CLASS_PEER, 0, &[&ROUND, &[1]])),
-            None
-        );
+        assert_eq!(SynodReader.describe(&peer_frame(u8::MAX, &[])), None);
+        assert_eq!(SynodReader.describe(&peer_frame(0, &[])), None);
     }
 
     #[test]
     fn successful_replies_decode_to_their_log_position() {
         let id = |tag: u8, a: u64, b: u64| [&[tag][..], &n(a), &n(b)].concat();
-        let registered = frame(
-            CLASS_REPLY,
-            reply::REGISTERED,
-            &[&id(1, 5, 0), &n(4 << 16 | 2)],
-        );
+        let (nonce, numbered) = (id(1, 5, 0), id(2, 70, 8));
+        let registered = frame(CLASS_REPLY, reply::REGISTERED, &[&nonce, &n(4 << 16 | 2)]);
         assert_eq!(
             SynodReader.acknowledged(&registered),
             Some(Acknowledgement::Registered { slot: 3 })
@@ -515,7 +500,7 @@ mod tests {
             CLASS_REPLY,
             reply::DONE,
             &[
-                &id(2, 70, 8),
+                &numbered,
                 &n(12),
                 &1u16.to_le_bytes(),
                 &2u32.to_le_bytes(),
@@ -533,7 +518,7 @@ mod tests {
         let read = frame(
             CLASS_REPLY,
             reply::READ,
-            &[&id(1, 5, 0), &n(9), &0u32.to_le_bytes()],
+            &[&nonce, &n(9), &0u32.to_le_bytes()],
         );
         assert_eq!(
             SynodReader.acknowledged(&read),
@@ -541,7 +526,7 @@ mod tests {
         );
         for refusal in 4..=7 {
             assert_eq!(
-                SynodReader.acknowledged(&frame(CLASS_REPLY, refusal, &[&id(2, 70, 8), &[0; 2]])),
+                SynodReader.acknowledged(&frame(CLASS_REPLY, refusal, &[&numbered, &[0; 2]])),
                 None
             );
         }

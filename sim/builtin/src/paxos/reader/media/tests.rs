@@ -3,6 +3,15 @@
 use super::test_files::{accept_record, borrowed, group, name, promise};
 use super::*;
 
+const LOG_1: &str = "log-00000001";
+const LOG_2: &str = "log-00000002";
+const PROMISE_FILES: [&str; 4] = [
+    "promise-a-00000001",
+    "promise-b-00000001",
+    "promise-a-00000002",
+    "promise-b-00000002",
+];
+
 fn synced(
     media: &mut SynodStorageReader,
     file: &str,
@@ -30,10 +39,20 @@ fn found(slot: u64, value: &[u8]) -> DurableRecord {
     }
 }
 
+fn promised(ballot: (u64, u8)) -> [DurableRecord; 1] {
+    [DurableRecord::Promise(ballot)]
+}
+
+/// Returns a reader of a disk on which exactly `names` are durable.
+fn reader_with(names: &[&str]) -> SynodStorageReader {
+    let mut media = SynodStorageReader::default();
+    named(&mut media, names);
+    media
+}
+
 #[test]
 fn a_synced_group_yields_its_accepts_and_learned_values() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000007"]);
+    let mut media = reader_with(&["log-00000007"]);
     let learned = [&11u32.to_le_bytes()[..], &[2], &4u64.to_le_bytes(), b"xy"].concat();
     let records = [
         accept_record(4, (3, 1), b"abc"),
@@ -56,72 +75,53 @@ fn a_synced_group_yields_its_accepts_and_learned_values() {
 
 #[test]
 fn a_group_of_several_sectors_counts_only_when_complete() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000001"]);
+    let mut media = reader_with(&[LOG_1]);
     let long = vec![9; 1200];
     let sectors = group(1, 5, 2, &[accept_record(4, (3, 1), &long)]);
     assert_eq!(sectors.len(), 3);
     assert_eq!(
-        synced(&mut media.clone(), "log-00000001", &sectors),
+        synced(&mut media.clone(), LOG_1, &sectors),
         [found(4, &long)]
     );
-    assert_eq!(
-        synced(&mut media.clone(), "log-00000001", &sectors[1..]),
-        []
-    );
-    assert_eq!(synced(&mut media, "log-00000001", &sectors[..2]), []);
-    assert_eq!(
-        synced(&mut media, "log-00000001", &sectors[2..]),
-        [found(4, &long)]
-    );
+    assert_eq!(synced(&mut media.clone(), LOG_1, &sectors[1..]), []);
+    assert_eq!(synced(&mut media, LOG_1, &sectors[..2]), []);
+    assert_eq!(synced(&mut media, LOG_1, &sectors[2..]), [found(4, &long)]);
 }
 
 #[test]
 fn a_corrupt_or_misdirected_sector_yields_no_accept() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000001", "log-00000002"]);
+    let mut media = reader_with(&[LOG_1, LOG_2]);
     let sectors = group(1, 5, 2, &[accept_record(4, (3, 1), b"abc")]);
     for at in 0..SECTOR {
         let mut damaged = sectors.clone();
         damaged[0].1[at] ^= 0x10;
-        assert_eq!(
-            synced(&mut media, "log-00000001", &damaged),
-            [],
-            "byte {at}"
-        );
+        assert_eq!(synced(&mut media, LOG_1, &damaged), [], "byte {at}");
     }
     let moved = vec![(6, sectors[0].1.clone())];
-    assert_eq!(synced(&mut media, "log-00000001", &moved), []);
-    assert_eq!(synced(&mut media, "log-00000002", &sectors), []);
+    assert_eq!(synced(&mut media, LOG_1, &moved), []);
+    assert_eq!(synced(&mut media, LOG_2, &sectors), []);
     assert_eq!(
         synced(
             &mut media,
-            "log-00000001",
+            LOG_1,
             &[(3, vec![0; SECTOR]), (4, vec![0; 100])]
         ),
         []
     );
-    assert_eq!(
-        synced(&mut media, "log-00000001", &sectors),
-        [found(4, b"abc")]
-    );
+    assert_eq!(synced(&mut media, LOG_1, &sectors), [found(4, b"abc")]);
 }
 
 #[test]
 fn a_prepared_segment_counts_once_its_name_is_durable() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000001"]);
+    let mut media = reader_with(&[LOG_1]);
     let sectors = group(2, 1, 3, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
-    assert_eq!(named(&mut media, &["log-00000001", "tmp-00000002"]), []);
+    assert_eq!(named(&mut media, &[LOG_1, "tmp-00000002"]), []);
     let mut fork = media.fork();
-    assert_eq!(
-        named(&mut media, &["log-00000001", "log-00000002"]),
-        [found(4, b"abc")]
-    );
-    assert_eq!(named(&mut media, &["log-00000001", "log-00000002"]), []);
+    assert_eq!(named(&mut media, &[LOG_1, LOG_2]), [found(4, b"abc")]);
+    assert_eq!(named(&mut media, &[LOG_1, LOG_2]), []);
     let mut again = Vec::new();
-    fork.named(&[name("log-00000002")], &mut again);
+    fork.named(&[name(LOG_2)], &mut again);
     assert_eq!(again, [found(4, b"abc")]);
     synced(&mut media, "tmp-00000003", &sectors);
     assert_eq!(
@@ -145,14 +145,13 @@ fn a_prepared_segment_counts_once_its_name_is_durable() {
 
 #[test]
 fn rewriting_the_header_of_a_prepared_segment_discards_its_records() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &[]);
+    let mut media = reader_with(&[]);
     let header = (0, vec![0; SECTOR]);
     let mut sectors = group(2, 1, 3, &[accept_record(4, (3, 1), b"abc")]);
     sectors.insert(0, header.clone());
     assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
     assert_eq!(synced(&mut media, "tmp-00000002", &[header]), []);
-    assert_eq!(named(&mut media, &["log-00000002"]), []);
+    assert_eq!(named(&mut media, &[LOG_2]), []);
 }
 
 /// Encodes the header sector of a segment.
@@ -171,30 +170,28 @@ fn sealed(mut sector: Vec<u8>) -> Vec<u8> {
 
 #[test]
 fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000001"]);
+    let mut media = reader_with(&[LOG_1]);
     synced(&mut media, "tmp-00000002", &header(2, 0));
     let late = group(1, 3, 3, &[accept_record(4, (3, 1), b"abc")]);
-    assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
-    named(&mut media, &["log-00000001", "log-00000002"]);
-    assert_eq!(synced(&mut media, "log-00000001", &late), []);
+    assert_eq!(synced(&mut media.clone(), LOG_1, &late).len(), 1);
+    named(&mut media, &[LOG_1, LOG_2]);
+    assert_eq!(synced(&mut media, LOG_1, &late), []);
 }
 
 #[test]
 fn a_provisional_log_counts_only_once_its_snapshot_is_durable() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &[]);
+    let mut media = reader_with(&[]);
     synced(&mut media, "tmp-00000002", &header(9, 2));
-    named(&mut media, &["log-00000002"]);
+    named(&mut media, &[LOG_2]);
     let salvaged = group(2, 1, 10, &[accept_record(4, (3, 1), b"abc")]);
-    assert_eq!(synced(&mut media, "log-00000002", &salvaged), []);
+    assert_eq!(synced(&mut media, LOG_2, &salvaged), []);
     // A snapshot with one byte of state takes two sectors, which two syncs cover here.
     let save = |media: &mut SynodStorageReader| {
         let mut first = vec![0; SECTOR];
         first[4..9].copy_from_slice(b"SSN1\x01");
         synced(media, "new-00000003", &[(0, sealed(first))]);
         synced(media, "new-00000003", &group(1 << 63 | 3, 1, 1, &[vec![7]]));
-        named(media, &["log-00000002", "snap-00000003"])
+        named(media, &[LOG_2, "snap-00000003"])
     };
     let snapshot = DurableRecord::Snapshot { below: 0 };
     assert_eq!(
@@ -214,16 +211,10 @@ fn a_promise_counts_once_both_copies_are_synced() {
     let mut media = SynodStorageReader::default();
     let [a, b] = ["promise-a-00000001", "promise-b-00000001"];
     assert_eq!(synced(&mut media, a, &promise((1, 0))), []);
-    assert_eq!(
-        synced(&mut media, b, &promise((1, 0))),
-        [DurableRecord::Promise((1, 0))]
-    );
+    assert_eq!(synced(&mut media, b, &promise((1, 0))), promised((1, 0)));
     assert_eq!(named(&mut media, &[a, b]), []);
     assert_eq!(synced(&mut media, a, &promise((5, 2))), []);
-    assert_eq!(
-        synced(&mut media, b, &promise((5, 2))),
-        [DurableRecord::Promise((5, 2))]
-    );
+    assert_eq!(synced(&mut media, b, &promise((5, 2))), promised((5, 2)));
     let mut damaged = promise((6, 2));
     damaged[0].1[33] ^= 1;
     assert_eq!(
@@ -231,52 +222,30 @@ fn a_promise_counts_once_both_copies_are_synced() {
         [],
         "the other copy still holds the previous promise"
     );
-    assert_eq!(
-        synced(&mut media, b, &promise((6, 2))),
-        [DurableRecord::Promise((6, 2))]
-    );
+    assert_eq!(synced(&mut media, b, &promise((6, 2))), promised((6, 2)));
 }
 
 #[test]
 fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
     let mut media = SynodStorageReader::default();
-    let [a, b, a2, b2] = [
-        "promise-a-00000001",
-        "promise-b-00000001",
-        "promise-a-00000002",
-        "promise-b-00000002",
-    ];
+    let [a, b, a2, b2] = PROMISE_FILES;
     named(&mut media, &[a, b]);
     synced(&mut media, a, &promise((1, 0)));
-    assert_eq!(
-        synced(&mut media, b, &promise((1, 0))),
-        [DurableRecord::Promise((1, 0))]
-    );
+    assert_eq!(synced(&mut media, b, &promise((1, 0))), promised((1, 0)));
     assert_eq!(synced(&mut media, a2, &promise((7, 1))), []);
     assert_eq!(synced(&mut media, b2, &promise((7, 1))), []);
     assert_eq!(named(&mut media, &[a, b, a2, b2]), []);
-    assert_eq!(
-        named(&mut media, &[a2, b2]),
-        [DurableRecord::Promise((7, 1))]
-    );
+    assert_eq!(named(&mut media, &[a2, b2]), promised((7, 1)));
 }
 
 #[test]
 fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_name() {
     let mut media = SynodStorageReader::default();
-    let [a, b, a2, b2] = [
-        "promise-a-00000001",
-        "promise-b-00000001",
-        "promise-a-00000002",
-        "promise-b-00000002",
-    ];
+    let [a, b, a2, b2] = PROMISE_FILES;
     named(&mut media, &[a, b]);
     synced(&mut media, a, &promise((7, 1)));
     assert_eq!(synced(&mut media, a2, &promise((6, 1))), []);
-    assert_eq!(
-        synced(&mut media, b, &promise((7, 1))),
-        [DurableRecord::Promise((7, 1))]
-    );
+    assert_eq!(synced(&mut media, b, &promise((7, 1))), promised((7, 1)));
     assert_eq!(
         named(&mut media, &[a, b]),
         [],
@@ -302,7 +271,7 @@ fn without_a_list_of_names_the_highest_complete_pair_counts() {
     }
     assert_eq!(
         synced(&mut media, "promise-b-00000002", &promise((7, 1))),
-        [DurableRecord::Promise((7, 1))]
+        promised((7, 1))
     );
     assert_eq!(
         synced(&mut media, "promise-a-00000003", &promise((7, 1))),
@@ -313,7 +282,7 @@ fn without_a_list_of_names_the_highest_complete_pair_counts() {
 
 #[test]
 fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_loss() {
-    let (mut media, names) = (SynodStorageReader::default(), ["log-00000002"]);
+    let (mut media, names) = (SynodStorageReader::default(), [LOG_2]);
     named(&mut media, &names);
     synced(
         &mut media,
@@ -327,16 +296,12 @@ fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_l
 
 #[test]
 fn a_late_group_stays_void_after_the_segment_that_voided_it_is_compacted() {
-    let mut media = SynodStorageReader::default();
-    named(&mut media, &["log-00000001"]);
+    let mut media = reader_with(&[LOG_1]);
     // A header of zeros cuts at group 0.
-    let mut header = vec![0; SECTOR];
-    let sum = crc32_iscsi(&header[4..]);
-    header[..4].copy_from_slice(&sum.to_le_bytes());
-    synced(&mut media, "tmp-00000002", &[(0, header)]);
+    synced(&mut media, "tmp-00000002", &header(0, 0));
     let late = group(1, 1, 1, &[accept_record(4, (3, 1), b"a")]);
-    assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
-    named(&mut media, &["log-00000001", "log-00000002"]);
-    named(&mut media, &["log-00000001", "log-00000003"]);
-    assert_eq!(synced(&mut media, "log-00000001", &late), []);
+    assert_eq!(synced(&mut media.clone(), LOG_1, &late).len(), 1);
+    named(&mut media, &[LOG_1, LOG_2]);
+    named(&mut media, &[LOG_1, "log-00000003"]);
+    assert_eq!(synced(&mut media, LOG_1, &late), []);
 }
