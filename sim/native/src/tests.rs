@@ -114,6 +114,16 @@ fn results(output: &str) -> Vec<String> {
         .collect()
 }
 
+#[track_caller]
+fn results_on(disk: &mut LinuxDisk, program: &Program) -> Vec<String> {
+    results(&output_on(disk, 0, program))
+}
+
+#[track_caller]
+fn emulated_results(program: &Program) -> Vec<String> {
+    results_on(&mut empty_disk(), program)
+}
+
 fn results_on_linux(program: &Program) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(&program.path);
@@ -126,7 +136,7 @@ fn results_on_linux(program: &Program) -> Vec<String> {
 
 #[track_caller]
 fn assert_same_as_linux(program: &Program) {
-    let emulated = results(&output_on(&mut empty_disk(), 0, program));
+    let emulated = emulated_results(program);
     assert!(!emulated.is_empty());
     // A busy host can deliver a loopback packet late.
     if (0..3).any(|_| results_on_linux(program) == emulated) {
@@ -168,7 +178,7 @@ fn blocking_calls_give_the_results_of_linux() {
 
 #[test]
 fn the_cpu_is_fixed_or_its_difference_is_named() {
-    let seen = results(&output_on(&mut empty_disk(), 0, &program("cpu")));
+    let seen = emulated_results(&program("cpu"));
     match cpu::caveat() {
         None => assert_eq!(seen, ["avx2: true, rdrand: false, rdseed: false"]),
         Some(_) => assert_eq!(seen, results_on_linux(&program("cpu"))),
@@ -178,30 +188,18 @@ fn the_cpu_is_fixed_or_its_difference_is_named() {
 #[test]
 fn work_takes_little_simulated_time_but_polling_lets_it_pass() {
     let script = "$start = time; getppid for 1..50000; show time - $start; 1 until time > $start; show 'late'";
-    assert_eq!(
-        results(&output_on(&mut empty_disk(), 0, &perl(script))),
-        ["0", "late"]
-    );
+    assert_eq!(emulated_results(&perl(script)), ["0", "late"]);
 }
 
 #[test]
 fn a_spin_is_preempted_at_the_same_point_in_every_run() {
-    let mut run = || {
-        assert_eq!(
-            results(&output_on(&mut empty_disk(), 0, &program("spin"))),
-            ["released"]
-        )
-    };
+    let mut run = || assert_eq!(emulated_results(&program("spin")), ["released"]);
     assert_eq!(transcript::first_difference(&mut run), None);
 }
 
 #[test]
 fn a_directory_is_not_sorted() {
-    let mut names = results(&output_on(
-        &mut empty_disk(),
-        0,
-        &shell("touch a b c d e f; ls -U | sed 's/^/> /'"),
-    ));
+    let mut names = emulated_results(&shell("touch a b c d e f; ls -U | sed 's/^/> /'"));
     assert!(!names.is_sorted());
     names.sort();
     assert_eq!(names.concat(), "abcdef");
@@ -217,10 +215,7 @@ fn links_survive_a_power_loss_after_sync() {
     );
     lose_power(&mut disk);
     let script = shell("echo '> 2' >>a; rm a; cat link; echo '>' *");
-    assert_eq!(
-        results(&output_on(&mut disk, 0, &script)),
-        ["1", "2", "b link"]
-    );
+    assert_eq!(results_on(&mut disk, &script), ["1", "2", "b link"]);
 }
 
 #[test]
@@ -236,12 +231,9 @@ fn a_kill_keeps_all_stores_and_a_power_loss_the_range_of_msync() {
         perl(r#"open F, "f"; $_ = <F>; show $-[0] while /Linux/g"#),
     );
     boot(&mut disk, 0, &store);
-    assert_eq!(
-        results(&output_on(&mut disk, 0, &find)),
-        ["0", "1000", "4096"]
-    );
+    assert_eq!(results_on(&mut disk, &find), ["0", "1000", "4096"]);
     lose_power(&mut disk);
-    assert_eq!(results(&output_on(&mut disk, 0, &find)), ["4096"]);
+    assert_eq!(results_on(&mut disk, &find), ["4096"]);
 }
 
 #[test]
@@ -266,7 +258,7 @@ fn a_power_loss_keeps_exactly_what_was_synced() {
     let list = shell(r#"for file in */*; do echo "> $file $(cat $file)"; done"#);
     let long = format!("renamed/{}.wal synced", "0".repeat(60));
     assert_eq!(
-        results(&output_on(&mut disk, 0, &list)),
+        results_on(&mut disk, &list),
         [
             "other/name-not-synced synced",
             &long,
@@ -277,7 +269,7 @@ fn a_power_loss_keeps_exactly_what_was_synced() {
     );
     lose_power(&mut disk);
     assert_eq!(
-        results(&output_on(&mut disk, 0, &list)),
+        results_on(&mut disk, &list),
         [
             &long,
             "renamed/data-not-synced ",
@@ -298,10 +290,7 @@ fn files_of_the_host_can_be_read_but_not_changed() {
             "cd '{}'; (echo x >file); (echo x >>file); (echo x >new); mkdir d; mv file moved; ln file link; rm -f file; cat file",
             folder.path().display()
         );
-        assert_eq!(
-            results(&output_on(&mut empty_disk(), 0, &shell(&script))),
-            ["original"]
-        );
+        assert_eq!(emulated_results(&shell(&script)), ["original"]);
         assert_eq!(std::fs::read_to_string(file).unwrap(), "> original\n");
         assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
     }
@@ -312,10 +301,7 @@ fn sockets_of_the_host_are_out_of_reach() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let program = program(&format!("port {}", listener.local_addr().unwrap().port()));
     assert_eq!(results_on_linux(&program), ["connects: true, binds: false"]);
-    assert_eq!(
-        results(&output_on(&mut empty_disk(), 0, &program)),
-        ["connects: false, binds: true"]
-    );
+    assert_eq!(emulated_results(&program), ["connects: false, binds: true"]);
 }
 
 #[test]

@@ -49,6 +49,14 @@ fn refused(refusal: Refusal) -> Option<ClientReply> {
     Some(ClientReply::refused(Session(0), 0, refusal))
 }
 
+fn read(value: Option<&str>) -> Option<ClientReply> {
+    done(Return::Value(value.map(|it| it.as_bytes().into())))
+}
+
+fn retry() -> Option<ClientReply> {
+    refused(Refusal::Retry(None))
+}
+
 fn unrecognised(seen: Vec<Observation>) -> Vec<String> {
     seen.into_iter()
         .filter_map(|it| match it {
@@ -122,36 +130,21 @@ fn replies_mean_what_the_rules_say() {
     let value = || Some(b"x"[..].into());
     let chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{\"v\":\r\n6\r\n[\"x\"]}\r\n0\r\nA: b\r\n\r\n";
     for (rules, action, reply, expected) in [
-        (
-            RESP,
-            Action::Get,
-            "$1\r\nx\r\n",
-            done(Return::Value(value())),
-        ),
+        (RESP, Action::Get, "$1\r\nx\r\n", read(Some("x"))),
         (
             &format!("encoding = 'base64'{RESP}"),
             Action::Get,
             "$4\r\neA==\r\n",
-            done(Return::Value(value())),
+            read(Some("x")),
         ),
-        (RESP, Action::Get, "$-1\r\n", done(Return::Value(None))),
-        (RESP, Action::Get, "", refused(Refusal::Retry(None))),
+        (RESP, Action::Get, "$-1\r\n", read(None)),
+        (RESP, Action::Get, "", retry()),
         (RESP, put(), "+OK\r\n", done(Return::Done)),
         (RESP, put(), "+OK", None),
-        (
-            &RESP.replace("80", "81"),
-            put(),
-            "",
-            refused(Refusal::Retry(None)),
-        ),
+        (&RESP.replace("80", "81"), put(), "", retry()),
         (RESP, cas(), ":0\r\n", refused(Refusal::Never)),
-        (HTTP, Action::Get, chunked, done(Return::Value(value()))),
-        (
-            HTTP,
-            Action::Get,
-            "HTTP/1.0 404 No\r\n\r\n",
-            done(Return::Value(None)),
-        ),
+        (HTTP, Action::Get, chunked, read(Some("x"))),
+        (HTTP, Action::Get, "HTTP/1.0 404 No\r\n\r\n", read(None)),
         (HTTP, put(), "HTTP/1.1 204 OK\r\n\r\n", done(Return::Done)),
         (
             HTTP,
@@ -163,7 +156,7 @@ fn replies_mean_what_the_rules_say() {
             HTTP,
             put(),
             "HTTP/1.0 503 No\r\n\r\nnot the leader",
-            refused(Refusal::Retry(None)),
+            retry(),
         ),
         (HTTP, put(), "HTTP/1.0 200 OK\r\n\r\ntimed out", None),
         (
@@ -187,7 +180,7 @@ fn an_unrecognised_reply_is_listed_and_leaves_the_outcome_open() {
             HTTP,
             Action::Get,
             "HTTP/1.0 200 OK\r\n\r\n{\"w\":7}",
-            refused(Refusal::Retry(None)),
+            retry(),
             "(no value found for `get`) 200 {\"w\":N}",
         ),
         (HTTP, put(), "?", None, "malformed: ?"),
@@ -232,10 +225,7 @@ fn a_maelstrom_node_gets_init_first_and_then_integers() {
     let [Output::Reply { bytes, .. }] = &out[..] else {
         panic!("{out:?}")
     };
-    assert_eq!(
-        PlainCodec::WITHOUT_SESSIONS.reply(bytes),
-        done(Return::Value(Some(b"x"[..].into())))
-    );
+    assert_eq!(PlainCodec::WITHOUT_SESSIONS.reply(bytes), read(Some("x")));
 
     let message = r#"{"dest":"n2","body":{}}"#;
     let (out, _) = exchange(message);
@@ -257,10 +247,10 @@ fn the_last_reply_of_a_pipeline_counts() {
         request.starts_with("*1\r\n$5\r\nMULTI\r\n*2\r\n") && request.ends_with("EXEC\r\n"),
         "{request}"
     );
-    assert_eq!(reply, done(Return::Value(Some(b"x"[..].into()))));
+    assert_eq!(reply, read(Some("x")));
     assert_eq!(
         exchange(&rules, Action::Get, "+OK\r\n+QUEUED\r\n").1,
-        refused(Refusal::Retry(None))
+        retry()
     );
 }
 

@@ -163,7 +163,7 @@ impl Machine {
             Sysno::open,
             &[PATH, (flags | libc::O_CREAT | libc::O_RDWR) as u64, 0o600],
         );
-        machine.complete(Ok(DiskOk::Done));
+        machine.succeed();
         assert_eq!(machine.result(0), Some(Ok(FILE)));
         machine
     }
@@ -196,6 +196,16 @@ impl Machine {
         Some(u64::try_from(value).map_err(|_| Errno::from_raw(-value as i32)))
     }
 
+    fn fill_buffer(&self, words: &[u64]) {
+        let record = Record::new().words(words);
+        self.memory.write(Address(BUFFER), &record).unwrap();
+    }
+
+    /// Completes the newest disk operation without an error, and returns it.
+    fn succeed(&mut self) -> DiskOp {
+        self.complete(Ok(DiskOk::Done))
+    }
+
     /// Completes the newest disk operation, and returns it.
     fn complete(&mut self, result: Result<DiskOk, DiskError>) -> DiskOp {
         let Some(Effect::Disk(DiskRequest { id, op, .. })) = self.kernel.effects.pop() else {
@@ -213,7 +223,7 @@ fn an_fsync_blocks_only_its_thread_and_reports_its_failure() {
     let mut machine = Machine::new(0);
     assert_eq!(machine.call(0, Sysno::fsync, &[FILE]), None);
     machine.call(1, Sysno::write, &[FILE, BUFFER, 5]);
-    machine.complete(Ok(DiskOk::Done));
+    machine.succeed();
     assert_eq!([machine.result(0), machine.result(1)], [None, Some(Ok(5))]);
     assert!(matches!(
         machine.complete(Err(DiskError::Io)),
@@ -227,14 +237,8 @@ fn concurrent_appends_do_not_overlap() {
     let mut machine = Machine::new(libc::O_APPEND);
     machine.call(0, Sysno::write, &[FILE, BUFFER, 5]);
     machine.call(1, Sysno::write, &[FILE, BUFFER, 5]);
-    assert!(matches!(
-        machine.complete(Ok(DiskOk::Done)),
-        DiskOp::Write { offset: 0, .. }
-    ));
-    assert!(matches!(
-        machine.complete(Ok(DiskOk::Done)),
-        DiskOp::Write { offset: 5, .. }
-    ));
+    assert!(matches!(machine.succeed(), DiskOp::Write { offset: 0, .. }));
+    assert!(matches!(machine.succeed(), DiskOp::Write { offset: 5, .. }));
 }
 
 #[test]
@@ -257,7 +261,7 @@ fn a_failed_fsync_reaches_each_file_that_was_open_once() {
     let later = machine.call(0, Sysno::open, &[PATH]).unwrap().unwrap();
     let results = [FILE, later, earlier, earlier].map(|file| {
         machine.call(0, Sysno::fsync, &[file]);
-        machine.complete(Ok(DiskOk::Done));
+        machine.succeed();
         machine.result(0).unwrap()
     });
     assert_eq!(results, [Ok(0), Ok(0), Err(Errno::EIO), Ok(0)]);
@@ -270,7 +274,7 @@ fn sync_waits_until_the_disk_works() {
     machine.complete(Err(DiskError::Io));
     machine.kernel.clock().advance(10 * MILLISECOND);
     assert_eq!(machine.result(0), None);
-    assert_eq!(machine.complete(Ok(DiskOk::Done)), DiskOp::SyncDir);
+    assert_eq!(machine.succeed(), DiskOp::SyncDir);
     assert_eq!(machine.result(0), Some(Ok(0)));
 }
 
@@ -320,13 +324,7 @@ fn a_handler_interrupts_a_wait_or_restarts_it() {
         (libc::SA_RESTART, Ok(Sysno::futex as u64), 98),
     ] {
         let (mut machine, signal, handler) = (Machine::new(0), libc::SIGUSR1 as u64, 777);
-        machine
-            .memory
-            .write(
-                Address(BUFFER),
-                &Record::new().words(&[handler, flags as u64]),
-            )
-            .unwrap();
+        machine.fill_buffer(&[handler, flags as u64]);
         machine.call(0, Sysno::rt_sigaction, &[signal, BUFFER]);
         assert_eq!(
             machine.call(0, Sysno::futex, &[BUFFER, libc::FUTEX_WAIT as u64, handler]),
@@ -379,13 +377,7 @@ fn no_arguments_make_the_kernel_panic() {
         machine.call(0, Sysno::socketpair, &[1, 1, 0, BUFFER]);
         machine.call(0, Sysno::socket, &[2, 1]);
         machine.call(0, Sysno::epoll_create1, &[]);
-        machine
-            .memory
-            .write(
-                Address(BUFFER),
-                &Record::new().words(&[(); 8].map(|()| values[pick(values.len())])),
-            )
-            .unwrap();
+        machine.fill_buffer(&[(); 8].map(|()| values[pick(values.len())]));
         let (kernel, thread) = (&mut machine.kernel, machine.threads[0]);
         let mut has_stopped = false;
         for _ in 0..30 {
