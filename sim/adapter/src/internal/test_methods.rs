@@ -34,6 +34,7 @@ macro_rules! __test_methods {
 
     // A copy of the field alone would lose the wrapper's behaviour. The other fields must be `Copy`.
     (@fork [field $field:tt]) => {
+        #[allow(clippy::needless_update, reason = "a wrapper may have only this field")]
         fn fork(&self) -> Option<Box<dyn $crate::Process>> {
             Some(Box::new(Self { $field: self.$field.fork()?, ..*self }))
         }
