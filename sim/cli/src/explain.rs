@@ -102,7 +102,7 @@ struct Explanation {
 pub fn run(arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
     let FailingRun {
         spec, goal, origin, ..
-    } = match arguments.which.run_to_failure(&arguments.run, "explain") {
+    } = match arguments.which.failing_run(&arguments.run, "explain") {
         Ok(failing) => failing,
         Err(status) => return status,
     };

@@ -3,13 +3,15 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+mod failing_run;
+
 use synod_forward::{forward, modules};
 use synod_sweep::pool::Executor;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::source::PlanSource;
 
 use crate::options::RunOptions;
-use crate::run_selector::{FailingRun, RunSelector};
+use crate::run_selector::RunSelector;
 
 modules! {
     mod cli {
@@ -73,10 +75,10 @@ modules! {
         mod triage => crate::triage::{TriageArgs, run};
         mod try_scenario => crate::try_scenario::{TryArgs, run};
         mod units => crate::units::{duration, percent, workers};
-        mod which => crate::run_selector::{
-            FailingRun as Failing, RunSelector as Which, ambiguous_scenario_message as several,
-            flags_for as options_of,
-        };
+        mod which {
+            use crate::released::failing_run::{FailingRun as Failing};
+            use crate::run_selector::{RunSelector as Which, ambiguous_scenario_message as several};
+        }
     }
 }
 
@@ -111,7 +113,7 @@ forward! {
         fn named(&self, options: &RunOptions) -> String => to_arguments;
         fn found(&self, options: &RunOptions)
             -> Result<(Settings, Box<dyn PlanSource>, Target), String> => resolve;
-        fn failing(&self, options: &RunOptions, action: &str) -> Result<FailingRun, u8>
+        fn failing(&self, options: &RunOptions, action: &str) -> Result<failing_run::FailingRun, u8>
             => run_to_failure;
     }
     impl crate::terminal::CommandError {

@@ -118,7 +118,7 @@ impl RunSelector {
     /// # Errors
     /// Prints an error and returns the exit status if the run cannot be loaded, does not fail, or
     /// is recorded as a hang, a process crash or out of memory.
-    pub fn run_to_failure(&self, options: &RunOptions, action: &str) -> Result<FailingRun, u8> {
+    pub(crate) fn failing_run(&self, options: &RunOptions, action: &str) -> Result<FailingRun, u8> {
         let found = self
             .resolve(options)
             .and_then(|(settings, mut source, target)| {

@@ -91,7 +91,7 @@ fn try_run(
     }
     let FailingRun {
         spec, goal, origin, ..
-    } = match arguments.which.run_to_failure(&arguments.run, "shrink") {
+    } = match arguments.which.failing_run(&arguments.run, "shrink") {
         Ok(failing) => failing,
         Err(status) => return Ok(status),
     };

@@ -51,7 +51,7 @@
 
 mod audit_state;
 mod budget;
-mod clients;
+pub(crate) mod clients;
 pub mod clock;
 mod cluster;
 mod config;

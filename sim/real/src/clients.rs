@@ -8,6 +8,7 @@ use synod_adapter::ids::Client;
 use synod_check::trace::event::{Event, Outcome, Stamp};
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::observer::Observer;
+use synod_core::internal::draw_operation;
 use synod_core::world::Keys;
 use synod_engine::ids::Slot;
 use synod_engine::read::Freshness;
@@ -155,9 +156,7 @@ impl Clients {
     fn draw(&self, client: Client) -> Option<(Call, bool)> {
         let shared = &mut *lock(&self.shared);
         shared.left = shared.left.checked_sub(1)?;
-        let drawn = self
-            .keys
-            .draw(&self.workload, client.0, &mut shared.random)?;
+        let drawn = draw_operation(&self.keys, &self.workload, client.0, &mut shared.random)?;
         let seen = shared
             .seen
             .get(&(client, self.keys.names[drawn.key].clone()));

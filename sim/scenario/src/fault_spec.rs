@@ -186,7 +186,6 @@ impl FaultSpec {
 
 impl ReplicaTarget {
     /// Restricts the target to the remaining replicas. Returns `false` if it selects none of them.
-
     pub fn restrict(&mut self, renumber: &Renumber<'_>) -> bool {
         let (Self::Nodes(nodes) | Self::Acknowledgers(nodes) | Self::Laggards(nodes)) = self else {
             return true;

@@ -101,7 +101,7 @@ form!(
         sends: Option<MessageKinds>,
         sometimes: Option<String>,
         logs: Option<Spanned<String>>,
-        rare: Option<Choice<RareEvent>>,
+        rare: Option<RareEvent>,
         between: Option<Vec<String>>,
         disk: Option<Choice<DiskTriggerOp>>,
         moment: Option<Choice<ProtocolStep>>,
@@ -160,7 +160,8 @@ impl Keyword for ProtocolStep {
 }
 
 /// The value of `when.rare`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[expect(missing_docs, reason = "`WHEN` documents each of them")]
 pub enum RareEvent {
     DiskOperation,
@@ -193,7 +194,7 @@ impl TriggerForm {
             self.sends.as_ref().map(|kinds| each(&kinds.0, Send)),
             self.disk.as_ref().map(|picks| each(&picks.0, disk)),
             self.moment.as_ref().map(|picks| each(&picks.0, Protocol)),
-            self.rare.as_ref().map(|picks| each(&picks.0, Rare)),
+            self.rare.map(|event| vec![Rare(event)]),
             self.sometimes.clone().map(|name| vec![Sometimes(name)]),
             self.logs.clone().map(|text| vec![Logs(text.into_inner())]),
             self.between.as_ref().map(|_| vec![Sync(file())]),

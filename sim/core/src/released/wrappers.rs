@@ -12,13 +12,13 @@ use synod_check::verdict::TestOracle;
 use synod_scenario::choices::{DecisionSource, overrides::Override};
 use synod_scenario::fault::{Partition, ReplicaTarget};
 use synod_scenario::internal::{LATER_KEYS, View, facade, frozen};
-use synod_scenario::plan::{Expectation, Plan, Verb};
+use synod_scenario::plan::{Expectation, Plan, Verb, Workload};
 
 use crate::internal::run::crash_points::{CrashSearchLimits, CrashSearchReport};
 use crate::internal::run::disk_images::DiskImages;
 use crate::internal::run::final_verdict::{self, FinalOutcome, Rerun};
 use crate::internal::run::{self as open, Checks, Recording, RunDetails, RunOutcome};
-use crate::world::{Keys, world::World};
+use crate::world::{Keys, OperationTemplate, world::World};
 
 pub mod paths {
     synod_forward::modules! {
@@ -138,6 +138,16 @@ impl Keys {
     /// Returns the keys of `plan`.
     pub fn of(plan: &Plan) -> Self {
         Self::from(&plan.to_open())
+    }
+
+    /// Draws the next operation of `client`.
+    pub fn draw(
+        &self,
+        workload: &Workload,
+        client: u16,
+        choices: &mut dyn DecisionSource,
+    ) -> Option<OperationTemplate> {
+        crate::internal::draw_operation(self, &workload.to_open(), client, choices)
     }
 }
 

@@ -12,7 +12,7 @@ mod replica_reads;
 mod replies;
 mod service;
 mod values;
-pub(super) mod workload;
+pub(crate) mod workload;
 
 use std::collections::BTreeMap;
 use std::ops::Range;

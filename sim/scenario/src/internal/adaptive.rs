@@ -52,7 +52,6 @@ pub fn retain_random_faults(
 
 /// Adds the numbers around the multiples of `thresholds` to the key counts of a scenario that preloads a
 /// varying number of keys. They start a little lower, because a state has a few other keys.
-
 pub fn add_thresholds(scenario: &mut Scenario, thresholds: &[u32]) {
     let preloads = scenario.faults().any(|it| it.name() == "preload");
     let keys = scenario.workload.as_mut().and_then(|it| it.keys.as_mut());

@@ -54,7 +54,6 @@ impl ConditionForm {
 
 /// A validated `[[condition]]`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-
 pub struct RandomCondition {
     /// The share of seeds that have the condition.
     pub chance: Ranged<Rate>,

@@ -29,7 +29,6 @@ use crate::validate_keys;
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]
-
 pub struct Loaded {
     /// The file. For a built-in scenario, its path in the project.
     pub file: PathBuf,

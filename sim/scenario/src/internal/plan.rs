@@ -18,7 +18,6 @@ pub(crate) mod reproducer_values;
 pub(crate) mod rng;
 pub mod run_length;
 pub mod samples;
-
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;
@@ -536,7 +535,6 @@ pub enum Expectation {
 
 /// The parts of a configuration that a script waits for. A part that is `None` may have any value.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-
 pub struct ExpectedConfiguration {
     /// The voters.
     pub voters: Option<ReplicaTarget>,

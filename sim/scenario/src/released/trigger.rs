@@ -182,7 +182,7 @@ impl View for WhenForm {
         }
         let observed = (open.sometimes.map(|name| format!("sometimes:{name}")))
             .or(open.logs.map(|pattern| format!("logs:{pattern}")))
-            .or(open.rare.map(|event| format!("rare:{}", name(event.0[0]))))
+            .or(open.rare.map(|event| format!("rare:{}", name(event))))
             .map(|kind| MessageKinds(vec![vec![kind]]));
         let steps = open.moment.map(|it| it.0.iter().map(trigger_of).collect());
         Self {
@@ -215,7 +215,7 @@ impl View for WhenForm {
         match kinds.and_then(|kinds| observed_event(kinds)) {
             Some(TriggerEvent::Sometimes(name)) => open.sometimes = Some(name),
             Some(TriggerEvent::Logs(pattern)) => open.logs = Some(Spanned::new(0..0, pattern)),
-            Some(TriggerEvent::Rare(event)) => open.rare = Some(Choice(vec![event])),
+            Some(TriggerEvent::Rare(event)) => open.rare = Some(event),
             _ => open.sends.clone_from(&self.sends),
         }
         open

@@ -16,7 +16,6 @@
 pub(crate) mod amounts;
 pub(crate) mod decisions;
 pub mod edits;
-
 pub(crate) mod labels;
 mod large_cuts;
 mod merge_faults;

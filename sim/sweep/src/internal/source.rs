@@ -300,6 +300,8 @@ pub fn remove_fault_kind(plan: &mut Plan, kind: &str) {
     for step in &mut plan.script {
         if matches!(&step.verb, Verb::Inject { fault, .. } if fault.kind() == kind) {
             step.verb = Verb::Sleep(Span(0));
+        } else if let Verb::Invoke { route, .. } = &mut step.verb {
+            route.take_if(|route| route.fault.kind() == kind);
         }
     }
     let network = &mut plan.network;

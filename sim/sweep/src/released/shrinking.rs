@@ -260,6 +260,14 @@ pub struct ShrinkSearch<'a> {
 
 impl ShrinkSearch<'_> {
     pub fn run_passes(&mut self) -> bool {
+        self.edit_open(|search| search.run_passes())
+    }
+
+    pub fn labelled(&mut self) -> ReproFile {
+        self.edit_open(|search| search.labelled())
+    }
+
+    fn edit_open<R>(&mut self, change: fn(&mut open::ShrinkSearch<'_>) -> R) -> R {
         let mut search = open::ShrinkSearch {
             case: self.case.to_open(),
             best: self.best.to_open(),
@@ -267,11 +275,11 @@ impl ShrinkSearch<'_> {
             silent: self.silent,
             told: &mut |plan, case| (self.told)(&View::from_open(plan), &View::from_open(case)),
         };
-        let is_done = search.run_passes();
+        let result = change(&mut search);
         (self.best, self.record) = (View::from_open(&search.best), search.record);
         (self.case.spent, self.case.tried) = (search.case.spent, search.case.tried);
         self.silent = search.silent;
-        is_done
+        result
     }
 }
 

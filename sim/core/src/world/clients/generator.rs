@@ -106,7 +106,8 @@ impl Clients {
         let label = |topic| StreamKey::of(topic, client);
         let choices = &mut *ctx.choices;
         choices.about(DecisionTarget::Request(client, number));
-        let mut drawn = self.keys.draw(&self.workload, client, choices)?;
+        let mut drawn =
+            super::workload::draw_operation(&self.keys, &self.workload, client, choices)?;
         match burst.traffic {
             _ if self.is_quiesced => drawn.kind = Kind::Get,
             Some(Traffic::Reads) => drawn.kind = Kind::Get,

@@ -96,67 +96,6 @@ impl From<&Plan> for Keys {
 }
 
 impl Keys {
-    /// Draws the next operation of `client`, or returns `None` if there are no keys or no weights.
-    ///
-    /// Each decision draws exactly once, so that no decision shifts the random stream of another.
-    pub fn draw(
-        &self,
-        workload: &Workload,
-        client: u16,
-        choices: &mut dyn DecisionSource,
-    ) -> Option<OperationTemplate> {
-        let mix = workload.mix;
-        let weights = [
-            (Kind::Get, mix.get),
-            (Kind::Put, mix.put),
-            (Kind::Append, mix.append),
-            (Kind::Cas, mix.cas),
-            (Kind::Delete, mix.delete),
-        ];
-        let total: u64 = weights.iter().map(|(_, weight)| u64::from(*weight)).sum();
-        if total == 0 || self.plain + self.appended == 0 {
-            return None;
-        }
-        let mut ticket = choices.draw(StreamKey::of(Topic::Operation, client), total);
-        let mut kind = Kind::Get;
-        for (candidate, weight) in weights {
-            if ticket < u64::from(weight) {
-                kind = candidate;
-                break;
-            }
-            ticket -= u64::from(weight);
-        }
-        let word = choices.draw(StreamKey::of(Topic::Key, client), 1 << 32);
-        let hot = (u64::from(workload.hot) << 32) / u64::from(PPM_CERTAIN);
-        // A draw below `hot` picks the first key of the range, and the rest are uniform.
-        let pick = |first: usize, count: usize| {
-            let scaled = word.saturating_sub(hot) * count as u64;
-            let offset = scaled.checked_div((1 << 32) - hot).unwrap_or(0);
-            first + usize::try_from(offset).expect("the offset is less than the count")
-        };
-        let key = match kind {
-            Kind::Append if self.appended > 0 => pick(self.plain, self.appended),
-            Kind::Get => pick(0, self.plain + self.appended),
-            _ => pick(0, self.plain.max(1)),
-        };
-        if kind == Kind::Append && self.appended == 0 {
-            kind = Kind::Put;
-        }
-        let [duplicate, abandon] = [
-            (Topic::Double, workload.duplicate),
-            (Topic::Abandon, workload.abandon),
-        ]
-        .map(|(topic, ppm)| {
-            choices.draw(StreamKey::of(topic, client), u64::from(PPM_CERTAIN)) < u64::from(ppm)
-        });
-        Some(OperationTemplate {
-            key,
-            kind,
-            duplicate,
-            abandon,
-        })
-    }
-
     pub(crate) const fn of_workload(&self) -> Range<usize> {
         0..self.plain + self.appended
     }
@@ -236,6 +175,67 @@ impl Keys {
     }
 }
 
+/// Draws the next operation of `client`, or returns `None` if there are no keys or no weights.
+///
+/// Each decision draws exactly once, so that no decision shifts the random stream of another.
+pub fn draw_operation(
+    keys: &Keys,
+    workload: &Workload,
+    client: u16,
+    choices: &mut dyn DecisionSource,
+) -> Option<OperationTemplate> {
+    let mix = workload.mix;
+    let weights = [
+        (Kind::Get, mix.get),
+        (Kind::Put, mix.put),
+        (Kind::Append, mix.append),
+        (Kind::Cas, mix.cas),
+        (Kind::Delete, mix.delete),
+    ];
+    let total: u64 = weights.iter().map(|(_, weight)| u64::from(*weight)).sum();
+    if total == 0 || keys.plain + keys.appended == 0 {
+        return None;
+    }
+    let mut ticket = choices.draw(StreamKey::of(Topic::Operation, client), total);
+    let mut kind = Kind::Get;
+    for (candidate, weight) in weights {
+        if ticket < u64::from(weight) {
+            kind = candidate;
+            break;
+        }
+        ticket -= u64::from(weight);
+    }
+    let word = choices.draw(StreamKey::of(Topic::Key, client), 1 << 32);
+    let hot = (u64::from(workload.hot) << 32) / u64::from(PPM_CERTAIN);
+    // A draw below `hot` picks the first key of the range, and the rest are uniform.
+    let pick = |first: usize, count: usize| {
+        let scaled = word.saturating_sub(hot) * count as u64;
+        let offset = scaled.checked_div((1 << 32) - hot).unwrap_or(0);
+        first + usize::try_from(offset).expect("the offset is less than the count")
+    };
+    let key = match kind {
+        Kind::Append if keys.appended > 0 => pick(keys.plain, keys.appended),
+        Kind::Get => pick(0, keys.plain + keys.appended),
+        _ => pick(0, keys.plain.max(1)),
+    };
+    if kind == Kind::Append && keys.appended == 0 {
+        kind = Kind::Put;
+    }
+    let [duplicate, abandon] = [
+        (Topic::Double, workload.duplicate),
+        (Topic::Abandon, workload.abandon),
+    ]
+    .map(|(topic, ppm)| {
+        choices.draw(StreamKey::of(topic, client), u64::from(PPM_CERTAIN)) < u64::from(ppm)
+    });
+    Some(OperationTemplate {
+        key,
+        kind,
+        duplicate,
+        abandon,
+    })
+}
+
 fn text(text: &str) -> Text {
     Arc::from(text.as_bytes())
 }
@@ -263,8 +263,7 @@ mod tests {
         let mut choices = SeededSource::new(1);
         let mut seen = [0; 6];
         for _ in 0..2000 {
-            let drawn = keys
-                .draw(&plan.workload, 0, &mut choices)
+            let drawn = draw_operation(&keys, &plan.workload, 0, &mut choices)
                 .expect("the mix has weights");
             seen[drawn.key] += 1;
             match drawn.kind {
@@ -314,7 +313,7 @@ mod tests {
             let (keys, mut choices) = (Keys::from(&plan), SeededSource::new(1));
             let mut seen = [0_usize; 4];
             for _ in 0..2000 {
-                let drawn = keys.draw(&plan.workload, 0, &mut choices);
+                let drawn = draw_operation(&keys, &plan.workload, 0, &mut choices);
                 seen[drawn.expect("the mix has weights").key] += 1;
             }
             let close = |(seen, expected): (&usize, usize)| seen.abs_diff(expected) < 90;

@@ -40,7 +40,6 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
 }
 
 /// As [`draw`], without the faults of the nemesis and of conditions, which take most of the time.
-
 #[must_use]
 pub fn draw_without_random_faults(scenario: &Scenario, seed: u64) -> Plan {
     draw_with_nemesis_entries(scenario, seed, RandomFaults::Omitted).0

@@ -68,7 +68,7 @@ fn invalid_steps_are_reported() {
         ),
         (
             "kill = { replicas = 1, when = { logs = 'a', rare = 'log-line' } }",
-            "both `logs` and `rare`",
+            "needs exactly one of",
         ),
     ] {
         assert_reports(&LAYER.replace("snapshot = 'all'", step), &[error]);
