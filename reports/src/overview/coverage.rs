@@ -65,11 +65,11 @@ pub(super) fn growth(overview: &Overview<'_>) -> String {
     let answer = match is_growing {
         _ if figures.is_empty() => return figures,
         true if last.runs > 1 => {
-            "Yes. The later runs still reached situations that the earlier ones did not."
+            "Yes. The later runs still reached states that the earlier ones did not."
         }
         _ if last.runs < LEVEL_RUNS_MIN => "There are too few runs to tell.",
         _ => {
-            "Little, by these measures. More seeds can still find a rare timing; other scenarios reach other situations."
+            "Little, by these measures. More seeds can still find a rare timing; other scenarios reach other states."
         }
     };
     format!("<p id=\"more-seeds\">{answer}</p>\n<div class=\"figures\">{figures}</div>\n")

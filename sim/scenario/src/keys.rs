@@ -81,7 +81,7 @@ pub static FILE: Table = Table::new(
         /// Default: `false`
         "swarm": ValueKind::Bool;
 
-        /// Fits the scenario to the system under test, and draws a situation per seed.
+        /// Fits the scenario to the system under test, and draws a variant of it per seed.
         ///
         /// Cluster sizes, picks of `engine.reads` and `engine.log`, kinds of gets, random faults and
         /// `[subject]` settings that the system does not support are left out. Each of its other

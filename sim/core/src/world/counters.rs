@@ -144,7 +144,7 @@ counted! {
 }
 
 counted! {
-    /// A coverage marker: a situation that some runs of a scenario should reach.
+    /// A coverage marker: an event that some runs of a scenario should reach.
     Milestone {
         /// A different replica became leader.
         LeaderChanged = "leader-changed",

@@ -64,7 +64,7 @@ impl Raft {
         self.events.record_snapshot(&snapshot);
     }
 
-    /// Shows whether the runs reach the situations that are hardest for raft and for this adapter.
+    /// Shows whether the runs reach the cases that are hardest for raft and for this adapter.
     fn note_coverage(&self, ready: &Ready) {
         let raft = &self.raft.raft;
         let is_elected = ready.ss().is_some() && raft.state == StateRole::Leader;
