@@ -6,7 +6,7 @@ mod family;
 mod message_reader;
 pub mod reach;
 
-pub use self::failure::FailureDetails;
+pub use self::failure::{FailureDetails, MissingWrite, WriteFate};
 pub use self::family::Family;
 use crate::correlation::FailureCorrelations;
 use crate::page::model::Page;

@@ -22,4 +22,31 @@ pub struct FailureDetails {
     pub in_fork: Option<String>,
     /// The numbers of the events that the failure cites, the most relevant first.
     pub cited_events: Vec<u64>,
+    /// The write that a consumer of a watch, a log or a queue did not get.
+    pub missing_write: Option<MissingWrite>,
+}
+
+/// A write that was acknowledged or delivered, and that a result lacks.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct MissingWrite {
+    /// The key, such as `watched1` or `@log`.
+    pub key: String,
+    /// The value without its filler, or `None` for a delete.
+    pub value: Option<String>,
+    /// The number of its invocation in the event log.
+    pub invoked: u64,
+    /// Whether the cluster still has it.
+    pub fate: WriteFate,
+}
+
+/// What a failure shows about a [`MissingWrite`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WriteFate {
+    /// It can no longer arrive.
+    Lost,
+    /// The cluster has it, but did not deliver it in time or in order.
+    Late,
+    /// The history fits both.
+    Unknown,
 }

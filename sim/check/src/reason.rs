@@ -11,7 +11,7 @@ pub mod value;
 use std::fmt::{self, Formatter};
 
 use synod_reports::fingerprint::{released_template, with_fingerprint_of};
-use synod_reports::internal::FailureDetails;
+use synod_reports::internal::{FailureDetails, MissingWrite};
 
 pub use self::involved::Involved;
 use self::value::Value;
@@ -54,7 +54,13 @@ enum Content {
     Text(String),
     List(Vec<FailureReason>, &'static str),
     /// Has the kind, the sentence and the identity of the inner reason, and sets one field of the details.
-    Detailed(FailureReason, DetailField, String),
+    Detailed(FailureReason, Detail),
+}
+
+#[derive(Clone, Debug)]
+enum Detail {
+    Text(DetailField, String),
+    MissingWrite(MissingWrite),
 }
 
 /// Selects a field of the details.
@@ -85,7 +91,13 @@ impl FailureReason {
     }
 
     pub(crate) fn with_detail(self, field: DetailField, value: &str) -> Self {
-        Self(Box::new(Content::Detailed(self, field, value.to_owned())))
+        let detail = Detail::Text(field, value.to_owned());
+        Self(Box::new(Content::Detailed(self, detail)))
+    }
+
+    pub(crate) fn with_missing_write(self, write: MissingWrite) -> Self {
+        let detail = Detail::MissingWrite(write);
+        Self(Box::new(Content::Detailed(self, detail)))
     }
 
     /// Describes what happened in a fork, if the reason's first value is the setup of one.
@@ -138,9 +150,13 @@ impl FailureReason {
                 values.iter().for_each(|(_, it)| involved.add(it));
             }
             Content::Text(text) => involved.add_text(text),
-            Content::Detailed(reason, field, value) => {
+            Content::Detailed(reason, detail) => {
                 reason.add_to(involved);
-                *field(&mut involved.details) = Some(value.clone());
+                let details = &mut involved.details;
+                match detail {
+                    Detail::Text(field, value) => *field(details) = Some(value.clone()),
+                    Detail::MissingWrite(write) => details.missing_write = Some(write.clone()),
+                }
             }
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
         }

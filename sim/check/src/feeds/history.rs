@@ -6,6 +6,7 @@ use std::fmt;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::internal::feed::Feed;
 use synod_linearizability::history::operation::{FILLER, Text};
+use synod_reports::internal::{MissingWrite, WriteFate};
 
 use super::queue::MessageCounts;
 use super::stream::{Anomaly, Delivery, StreamHistory, WriteId};
@@ -25,20 +26,20 @@ crate::reasons! {
          the write is {write}";
     stream_duplicate(delivery: Event, position: Number, other: Event, first: Number, write: Event) =
         "{write} appears twice: {delivery} at position {position}, and {other} at position {first}";
-    stream_conflict(delivery: Event, other: Event, position: Number) =
-        "position {position} has two events: {delivery}, but {other}";
-    stream_gap(delivery: Event, from: Number, kind: Cause, write: Event, position: Number, other: Event) =
-        "a consumer missed the {kind} {write} at position {position}: {delivery} as its next event \
+    stream_conflict(delivery: Event, other: Event, position: Number, write: Event, fate: Context) =
+        "{write} {fate}, and another write has its position {position}: {other}, but then {delivery}";
+    stream_gap(delivery: Event, from: Number, kind: Cause, write: Event, position: Number, other: Event, fate: Context) =
+        "a consumer missed the {kind} {write} at position {position}, which {fate}: {delivery} as its next event \
          from position {from}, but {other} at {position}";
     stream_reordered(delivery: Event, position: Number, write: Event, later: Number) =
         "{delivery} at position {position}, before {write} at position {later}, which had taken \
          effect before that write began";
     stream_lost_write(delivery: Event, position: Number, first: Number, write: Event) =
-        "the stream, whose first position is taken to be {first}, lacks the acknowledged {write}: \
-         {delivery}, a later write, at position {position}";
+        "a write is lost: the stream lacks the acknowledged {write}, although {delivery}, a later write, \
+         at position {position}; the first position is taken to be {first}";
     stream_fell_silent(node: Replica, consumer: Client, write: Event, from: Number) =
         "{node} left the stream of {consumer} open at position {from}, but never sent it {write}, \
-         although it serves other consumers";
+         although it serves other consumers, so the write is late and not lost";
     queue_lost_message(write: Event, state: Cause, count: Number) =
         "the queue is empty, but the confirmed {write} was {state}; lost messages: {count}";
     feed_write() = "write";
@@ -56,15 +57,18 @@ pub struct Change {
     pub value: Option<Text>,
 }
 
+impl Change {
+    fn shown_value(&self) -> Option<String> {
+        let value = self.value.as_ref()?.escape_ascii().to_string();
+        Some(value.trim_end_matches(char::from(FILLER)).to_owned())
+    }
+}
+
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let key = self.key.escape_ascii();
-        match self.value.as_ref().map(|it| it.escape_ascii().to_string()) {
-            Some(value) => write!(
-                f,
-                "`put {key} {:.60}`",
-                value.trim_end_matches(char::from(FILLER))
-            ),
+        match self.shown_value() {
+            Some(value) => write!(f, "`put {key} {value:.60}`"),
             None => write!(f, "`delete {key}`"),
         }
     }
@@ -103,6 +107,16 @@ struct Write {
 impl Write {
     fn describe(&self) -> Event {
         (self.change.to_string(), self.invoked)
+    }
+
+    /// Adds to `reason` that this write is missing.
+    fn missing(&self, fate: WriteFate, reason: FailureReason) -> FailureReason {
+        reason.with_missing_write(MissingWrite {
+            key: self.change.key.escape_ascii().to_string(),
+            value: self.change.shown_value(),
+            invoked: self.invoked,
+            fate,
+        })
     }
 
     fn check_refusal(&self) -> CheckResult {
@@ -250,23 +264,21 @@ impl FeedHistory {
         let state = first.last_delivery.map_or_else(message_undelivered, |it| {
             message_abandoned(it.describe(&first.change))
         });
-        Err(queue_lost_message(
-            first.describe(),
-            state,
-            lost.count() as u64 + 1,
-        ))
+        // The server may still hold a message for the consumer that has left.
+        let fate = first
+            .last_delivery
+            .map_or(WriteFate::Lost, |_| WriteFate::Unknown);
+        let count = lost.count() as u64 + 1;
+        Err(first.missing(fate, queue_lost_message(first.describe(), state, count)))
     }
 
     /// Checks a stream that stays open and silent: it must have no known event at or after `from`.
     pub fn check_silence(&self, node: Node, consumer: Client, from: u64) -> CheckResult {
         let missing = self.stream.first_write_from(from);
         missing.map_or(Ok(()), |id| {
-            Err(stream_fell_silent(
-                node,
-                consumer,
-                self.writes[id].describe(),
-                from,
-            ))
+            let write = &self.writes[id];
+            let reason = stream_fell_silent(node, consumer, write.describe(), from);
+            Err(write.missing(WriteFate::Late, reason))
         })
     }
 
@@ -287,31 +299,53 @@ impl FeedHistory {
                 other.position,
                 write(it.write),
             ),
-            Anomaly::Conflict(it, other) => stream_conflict(sent(it), sent(other), it.position),
+            Anomaly::Conflict(it, other) => {
+                let is_replaced = it.source.node == other.source.node
+                    || self.stream.precedes(other.write, it.write);
+                let (fate, text) = if is_replaced {
+                    (WriteFate::Lost, "is lost")
+                } else {
+                    (WriteFate::Unknown, "is not at every replica")
+                };
+                let reason = stream_conflict(
+                    sent(it),
+                    sent(other),
+                    it.position,
+                    write(other.write),
+                    text.to_owned(),
+                );
+                self.writes[other.write].missing(fate, reason)
+            }
             Anomaly::Gap(it, other) => {
                 let kind = if self.writes[other.write].change.value.is_some() {
                     feed_write()
                 } else {
                     feed_deletion()
                 };
-                stream_gap(
+                let (fate, text) = if other.source.event > it.source.event {
+                    (WriteFate::Late, "is not lost")
+                } else {
+                    (WriteFate::Unknown, "was skipped or has been lost")
+                };
+                let reason = stream_gap(
                     sent(it),
                     it.from,
                     kind,
                     write(other.write),
                     other.position,
                     sent(other),
-                )
+                    text.to_owned(),
+                );
+                self.writes[other.write].missing(fate, reason)
             }
             Anomaly::Reordered(it, other) => {
                 stream_reordered(sent(it), it.position, write(other.write), other.position)
             }
-            Anomaly::Lost(it, lost) => stream_lost_write(
-                sent(it),
-                it.position,
-                self.stream.first_position,
-                write(lost),
-            ),
+            Anomaly::Lost(it, lost) => {
+                let first = self.stream.first_position;
+                let reason = stream_lost_write(sent(it), it.position, first, write(lost));
+                self.writes[lost].missing(WriteFate::Lost, reason)
+            }
         }
     }
 }

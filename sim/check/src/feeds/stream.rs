@@ -73,6 +73,11 @@ impl<S: Copy> StreamHistory<S> {
         self.writes[write].first_later = self.writes[write].first_later.min(self.writes.len());
     }
 
+    /// Returns whether `later` began after `write` was acknowledged or delivered.
+    pub fn precedes(&self, write: WriteId, later: WriteId) -> bool {
+        self.writes[write].first_later <= later
+    }
+
     pub fn positions(&self) -> impl ExactSizeIterator<Item = u64> {
         self.events.keys().copied()
     }
