@@ -8,7 +8,6 @@ use std::fmt::{self, Write};
 use serde::Deserialize;
 use synod_adapter::assert::internal::{Knob, KnobSetting, KnobValues, knobs};
 use synod_adapter::{Node, Subject, catalog};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub(crate) use self::section::{KEY, TABLE, absent_replicas, take_values};
 use crate::choices::PPM_CERTAIN;
@@ -81,10 +80,9 @@ pub fn foreign_knob(scenario: &Scenario, subject: &dyn Subject) -> Option<&'stat
 }
 
 /// Returns the knobs of this seed. Each knob has its own random stream.
-pub(crate) fn draw(form: &KnobsForm, seed: u64, replicas: u8) -> KnobTable {
-    let dice = |name: &str| PlanRng::new(xxh3_64_with_seed(name.as_bytes(), seed));
+pub(crate) fn draw(form: &KnobsForm, dice: &PlanRng, replicas: u8) -> KnobTable {
     let ppm = |key, chance: &Option<Ranged<Rate>>| {
-        let draw = |chance| dice(key).stream(PlanKey::Replicas, 0).value(chance);
+        let draw = |chance| dice.named(key).stream(PlanKey::Replicas, 0).value(chance);
         chance.as_ref().map_or(0, draw)
     };
     let shared_ppm = ppm(CHANCE, &form.chance);
@@ -92,7 +90,7 @@ pub(crate) fn draw(form: &KnobsForm, seed: u64, replicas: u8) -> KnobTable {
     let mut table = form.values.clone();
     table.retain(|_, values| !values.is_empty());
     for knob in form.offered.iter().map(|index| knobs()[*index]) {
-        let dice = &mut dice(knob.name);
+        let dice = &mut dice.named(knob.name);
         let die = &mut dice.stream(PlanKey::Replicas, 0);
         let is_drawn = |ppm: i64, die: &mut PlanStream<'_>| {
             ppm > 0 && die.between(1, PPM_CERTAIN.into()) <= ppm

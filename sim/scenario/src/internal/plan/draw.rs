@@ -137,7 +137,7 @@ fn draw_with_nemesis_entries(
         seed,
         strategy: draw_choice(&scenario.strategy, PlanKey::Strategy, dice),
         cluster: cluster(scenario, replicas, knobs, dice),
-        knobs: crate::knobs::draw(&scenario.knobs, seed, replicas),
+        knobs: crate::knobs::draw(&scenario.knobs, dice, replicas),
         network,
         disk,
         clocks: clocks(scenario, replicas, dice),

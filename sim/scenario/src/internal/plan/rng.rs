@@ -7,6 +7,7 @@
 //! faults and operations, and draws many settings at the ends of their ranges.
 
 use synod_adapter::time::Span;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::choices::{DecisionSource, SeededSource, StreamKey, Topic};
 use crate::internal::plan::Distribution;
@@ -135,6 +136,7 @@ impl PlanKey {
 
 /// The random number generator for one plan.
 pub struct PlanRng {
+    seed: u64,
     choices: SeededSource,
     swarm: bool,
 }
@@ -144,9 +146,16 @@ impl PlanRng {
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
+            seed,
             choices: SeededSource::new(seed),
             swarm: false,
         }
+    }
+
+    /// Returns the generator of the setting `name`, which is independent of all others. [`PlanKey`] is
+    /// frozen, so a new setting takes any stream of such a generator.
+    pub(crate) fn named(&self, name: &str) -> Self {
+        Self::new(xxh3_64_with_seed(name.as_bytes(), self.seed))
     }
 
     /// Turns swarm testing on or off.
