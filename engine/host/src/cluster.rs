@@ -8,10 +8,11 @@ use std::path::Path;
 
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IntoDeserializer};
 use serde::{Deserialize, Serialize};
 use synod_engine::ids::{ClusterId, NodeId};
 use synod_engine::membership::MAX_NODES;
+use toml::de::DeTable;
 
 use crate::directory::{Directory, write_new_file};
 use crate::error::HostError;
@@ -195,23 +196,43 @@ pub(crate) fn random<const N: usize>() -> [u8; N] {
 
 /// Parses a TOML file with a `format` key. Errors never quote the file, which has a secret.
 pub(crate) fn parse_toml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, HostError> {
-    let mut table: toml::Table = text.parse().map_err(|error: toml::de::Error| {
-        let before = error.span().and_then(|span| text.get(..span.start));
-        let line = before.unwrap_or_default().matches('\n').count() + 1;
-        HostError::invalid(path, format!("line {line}: {}", error.message()))
-    })?;
-    match table
+    let invalid = |error: toml::de::Error| HostError::invalid(path, describe(&error, text));
+    let mut table = DeTable::parse(text).map_err(invalid)?;
+    let format = table
+        .get_mut()
         .remove("format")
-        .and_then(|format| format.as_integer())
-    {
-        Some(format) if format == i64::from(FORMAT) => table
-            .try_into()
-            .map_err(|error: toml::de::Error| HostError::invalid(path, error.message())),
+        .map(|value| i64::deserialize(value.into_deserializer()));
+    match format.transpose().map_err(invalid)? {
+        Some(format) if format == i64::from(FORMAT) => {
+            T::deserialize(table.into_deserializer()).map_err(invalid)
+        }
         Some(format) => Err(HostError::invalid(
             path,
             format!("it has format {format}, and this build reads format {FORMAT}"),
         )),
-        None => Err(HostError::invalid(path, "it has no `format` key")),
+        None => Err(HostError::invalid(
+            path,
+            format!("it has no `format` key; its first key must be `format = {FORMAT}`"),
+        )),
+    }
+}
+
+/// Describes an error in `text`, with its line and the name that was probably meant.
+fn describe(error: &toml::de::Error, text: &str) -> String {
+    let before = error.span().and_then(|span| text.get(..span.start));
+    let line = before.unwrap_or_default().matches('\n').count() + 1;
+    let message = error.message();
+    // Serde quotes the unknown name first, and then the valid ones.
+    let mut names = message.split('`').skip(1).step_by(2);
+    let unknown = names.next().filter(|_| message.starts_with("unknown "));
+    let nearest = unknown.and_then(|unknown| {
+        names
+            .map(|name| (strsim::damerau_levenshtein(unknown, name), name))
+            .min()
+    });
+    match nearest {
+        Some((..=2, name)) => format!("line {line}: {message}; did you mean `{name}`?"),
+        _ => format!("line {line}: {message}"),
     }
 }
 
@@ -239,4 +260,34 @@ pub(crate) fn replace_toml(
     };
     dir.rewrite(name, with_comments)
         .map_err(HostError::file("write", &path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn typing_slip_is_explained_with_its_line_and_without_the_secret() {
+        for (text, start, end) in [
+            (
+                "format = 1\n\nsecert = 'hush'",
+                "line 3: unknown field",
+                "did you mean `secret`?",
+            ),
+            ("format = 1\nsecret = hush", "line 2: ", ""),
+            (
+                "format = 1\nsecret = 'hush'\nsessions = 'many'",
+                "line 3: invalid type",
+                "",
+            ),
+            ("\nformat = '1'", "line 2: invalid type", ""),
+            ("fromat = 1", "no `format` key", "`format = 1`"),
+        ] {
+            let error = parse_toml::<Cluster>(Path::new("c.toml"), text)
+                .unwrap_err()
+                .to_string();
+            assert!(error.contains(start) && error.ends_with(end), "{error}");
+            assert!(!error.contains("hush"), "{error}");
+        }
+    }
 }
