@@ -56,6 +56,10 @@ impl Run<'_> {
                     self.faults.inject(fault, hold.map(duration))?,
                     None,
                 ),
+                Verb::Expect {
+                    what: Expectation::Latency(..),
+                    ..
+                } => ("expect", Some("only the simulator checks latency"), None),
                 Verb::Expect { what, .. } if is_hidden(what) => (
                     "expect",
                     Some("it needs the engine's messages or files"),
@@ -247,7 +251,7 @@ impl Run<'_> {
                         })
                     })
             }
-            Expectation::Lag { .. } => false,
+            Expectation::Lag { .. } | Expectation::Latency(..) => false,
         }
     }
 }

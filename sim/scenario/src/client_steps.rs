@@ -37,6 +37,22 @@ impl StepConverter<'_> {
             self.check_operation_count(&count, place);
             found.push(("operations", Condition::Operations(count)));
         }
+        let latencies = [
+            ("writes-within", OperationKind::Write, form.writes_within),
+            ("reads-within", OperationKind::Read, form.reads_within),
+        ];
+        for (name, kind, limit) in latencies {
+            let Some(limit) = limit else { continue };
+            if form.r#for.is_none() {
+                self.report(
+                    place.clone(),
+                    format!("`{name}` needs `for`"),
+                    "no period",
+                    "add the time for which the limit must hold, such as `for = \"2s\"`",
+                );
+            }
+            found.push((name, Condition::Latency(kind, limit)));
+        }
         if let Some(LagForm { replica, slots }) = form.lag {
             self.check_replicas_exist(&ReplicaSelection::Nodes(vec![replica.0]), place);
             found.push(("lag", Condition::Lag(replica.0, slots)));
@@ -66,7 +82,7 @@ impl StepConverter<'_> {
         }
         if found.len() != 1 {
             let help = "write one of leader, no-leader, value, caught-up, halted, ready, operations, \
-                        lag, or any of voters, learners and version";
+                        writes-within, reads-within, lag, or any of voters, learners and version";
             self.report(
                 place.clone(),
                 "an `expect` needs exactly one condition",

@@ -23,7 +23,7 @@ use synod_adapter::process::ClientCodec;
 use synod_adapter::reads::ReadMode;
 use synod_adapter::time::{Instant, Span};
 use synod_adapter::workload::OperationKind;
-use synod_linearizability::history::operation::{Action, Text};
+use synod_linearizability::history::operation::{Action, Call, Text};
 use synod_reports::record::Operations;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::internal::plan::Workload;
@@ -197,17 +197,46 @@ impl Clients {
         client: Client,
         timeout: Span,
     ) {
+        self.submit_any(
+            ctx,
+            network,
+            client,
+            OperationKind::Write,
+            Purpose::Progress,
+            timeout,
+        );
+    }
+
+    /// Makes `client` send its next request to `node` first.
+    pub fn prefer(&mut self, client: Client, node: Node) {
+        self.each[usize::from(client.0)].favourite = Some(node);
+    }
+
+    /// Starts an operation of `kind` that the engine offers, on a key that no workload or step uses.
+    pub fn submit_any(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: Client,
+        kind: OperationKind,
+        purpose: Purpose,
+        timeout: Span,
+    ) {
         let process = self.process(client.0);
         self.values += 1;
         let call = match &mut self.own {
             Some(own) => {
                 ctx.choices.about(DecisionTarget::Client(client.0));
-                own.draw(OperationKind::Write, client, &mut *ctx.choices)
+                own.draw(kind, client, &mut *ctx.choices)
             }
+            None if kind == OperationKind::Read => Call {
+                action: Action::Get,
+                ..self.keys.write(process, self.values)
+            },
             None => self.keys.write(process, self.values),
         };
         let call = match self.producers.choose(2 * self.values as usize) {
-            Some(feed) if self.producers.takes_all_writes => {
+            Some(feed) if self.producers.takes_all_writes && kind == OperationKind::Write => {
                 self.producers.call(feed, call.action, 0)
             }
             _ => call,
@@ -215,7 +244,7 @@ impl Clients {
         let spec = RequestParameters {
             client,
             call,
-            purpose: Purpose::Progress,
+            purpose,
             patience: timeout,
             on_refusal: OnRefusal::Retry,
         };

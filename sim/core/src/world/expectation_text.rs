@@ -140,6 +140,13 @@ pub fn describe_outcome(outcome: &Outcome) -> String {
 pub fn describe(expectation: &Expectation) -> String {
     match expectation {
         Expectation::Leader(ReplicaTarget::Leader) => "the leader to remain leader".to_owned(),
+        Expectation::NoLeader(ReplicaTarget::Leader) => "the leader to step down".to_owned(),
+        Expectation::Leader(role) if is_one_replica(role) => {
+            format!("{} to be leader", replicas(role))
+        }
+        Expectation::NoLeader(role) if is_one_replica(role) => {
+            format!("{} not to be leader", replicas(role))
+        }
         Expectation::Leader(among) => format!("a leader among {}", replicas(among)),
         Expectation::NoLeader(among) => format!("no leader among {}", replicas(among)),
         Expectation::Value { key, is } => {
@@ -166,6 +173,7 @@ pub fn describe(expectation: &Expectation) -> String {
                 .join(" and ")
         }
         Expectation::Operations(count) => format!("{count} operations to be answered"),
+        Expectation::Latency(kind, limit) => format!("{}s to complete within {limit}", kind.name()),
         Expectation::Lag { node, slots } => {
             format!(
                 "{node} to lack {} chosen slots",
@@ -185,6 +193,13 @@ fn describe_membership(log: &MembershipLog) -> String {
     format!(
         "; the cluster is at version {} in {latest}{remark}",
         latest.version
+    )
+}
+
+const fn is_one_replica(role: &ReplicaTarget) -> bool {
+    matches!(
+        role,
+        ReplicaTarget::Triggered | ReplicaTarget::Follower | ReplicaTarget::LastHolder
     )
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod expectations;
 mod explanation;
 mod leadership;
+mod probe;
 mod steps;
 
 use synod_adapter::ids::{Client, Node};
@@ -68,6 +69,7 @@ pub(super) const fn quantified_replicas(expectation: &Expectation) -> Option<&Re
         Expectation::Leader(_)
         | Expectation::Value { .. }
         | Expectation::Operations(_)
+        | Expectation::Latency(..)
         | Expectation::Lag { .. } => None,
     }
 }
@@ -138,6 +140,7 @@ pub(super) struct Running {
     pub leader: Option<Node>,
     /// The number of slots that were known to be committed when the step started.
     pub chosen: u64,
+    pub probe: probe::Probe,
 }
 
 /// The request of this client has an outcome that its step does not permit, unlike these.
@@ -183,6 +186,10 @@ impl ScriptCursor {
         }
     }
 
+    fn step_number(&self) -> u32 {
+        u32::try_from(self.at).expect("step indices fit in 32 bits")
+    }
+
     pub fn complete_step(&mut self) {
         self.at += 1;
         self.phase = Phase::Fresh;
@@ -223,6 +230,11 @@ impl ScriptCursor {
                     }
                 }
                 Purpose::Value => self.finish_read(ctx, finished.outcome),
+                Purpose::Probe(step) => {
+                    if let Phase::Running(running) = &mut self.phase {
+                        running.probe.finish(ctx, step, &finished.outcome);
+                    }
+                }
                 Purpose::Workload | Purpose::Progress | Purpose::Marker(_) | Purpose::Audit => {}
             }
         }

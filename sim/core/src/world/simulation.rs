@@ -331,7 +331,9 @@ impl<'o> DynSimulation<'o> {
     fn route_finished_requests(&mut self) {
         for request in self.cluster.clients.finished.drain(..) {
             match request.purpose {
-                Purpose::Script(_) | Purpose::Value => self.script.answers.push(request),
+                Purpose::Script(_) | Purpose::Value | Purpose::Probe(_) => {
+                    self.script.answers.push(request)
+                }
                 Purpose::Progress | Purpose::Audit => self.client_checks.finished.push(request),
                 Purpose::Marker(_) | Purpose::Workload => {}
             }

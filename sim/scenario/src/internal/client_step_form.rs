@@ -132,6 +132,10 @@ form!(
         ready: Option<ReplicaSelection>,
         /// At least this many operations have been acknowledged.
         operations: Option<Ranged<Count>>,
+        /// Each write is acknowledged within this time.
+        writes_within: Option<Ranged<Time>>,
+        /// Each read is answered within this time.
+        reads_within: Option<Ranged<Time>>,
         /// A replica's disk lacks a given number of committed slots.
         lag: Option<LagForm>,
         /// Exactly these replicas are the voters.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
+use synod_adapter::workload::OperationKind;
 
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
@@ -275,6 +276,8 @@ pub enum Condition {
     Ready(ReplicaSelection),
     /// At least this many operations have been acknowledged.
     Operations(Ranged<Count>),
+    /// Each operation of this kind succeeds within this time.
+    Latency(OperationKind, Ranged<Time>),
     /// The number of committed slots that the replica's disk lacks is in this range.
     Lag(Node, SlotRange),
     /// The cluster has this configuration. At least one part is set.

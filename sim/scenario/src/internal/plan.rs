@@ -25,6 +25,7 @@ pub(crate) mod timeline;
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
+use synod_adapter::workload::OperationKind;
 use synod_linearizability::history::operation::Call;
 
 use crate::choices::crash_point::CrashPoint;
@@ -522,6 +523,8 @@ pub enum Expectation {
     Ready(ReplicaTarget),
     /// At least this many client operations have been answered since the start of the run.
     Operations(u64),
+    /// Each operation of this kind that the step sends succeeds within this time.
+    Latency(OperationKind, Span),
     /// The number of chosen slots that a replica does not have on disk is within a range.
     Lag {
         /// The replica.
@@ -549,7 +552,10 @@ impl Expectation {
     #[inline]
     #[must_use]
     pub const fn is_client_visible(&self) -> bool {
-        matches!(self, Self::Value { .. } | Self::Operations(_))
+        matches!(
+            self,
+            Self::Value { .. } | Self::Operations(_) | Self::Latency(..)
+        )
     }
 
     /// Returns the condition's replica selector, if it has one.
@@ -564,6 +570,7 @@ impl Expectation {
             | Self::Ready(target) => Some(target),
             Self::Value { .. }
             | Self::Operations(_)
+            | Self::Latency(..)
             | Self::Lag { .. }
             | Self::Configuration(_) => None,
         }

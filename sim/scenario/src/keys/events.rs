@@ -150,6 +150,13 @@ static EXPECT: Table = Table::new(
         "operations": COUNT,
             bounded(1, OPERATIONS_MAX as i128, "a step waits for 1 to 10,000,000 operations");
 
+        /// Condition: each write is acknowledged within this time, retries included. It needs `for`.
+        /// The step sends its own writes, one at a time and 10 ms apart.
+        "writes-within": TIME, bounded(MS, TIME_MAX, "a latency limit is at least 1ms");
+
+        /// Condition: the same for linearizable reads.
+        "reads-within": TIME, bounded(MS, TIME_MAX, "a latency limit is at least 1ms");
+
         /// Condition: a replica's disk lacks a given number of committed slots.
         "lag": ValueKind::Table(&LAG);
         /// Condition: exactly these replicas are the voters, the last change is complete, and no

@@ -205,3 +205,39 @@ fn others_excludes_the_leader_that_the_script_has_expected() {
         "pass",
     );
 }
+
+#[test]
+fn stall_fails_a_latency_limit_that_is_shorter() {
+    for kind in ["writes", "reads"] {
+        // The second period ends while its first operation still waits.
+        for period in ["2s", "1ms"] {
+            let stall = |limit| {
+                let expect = format!("expect = {{ {kind}-within = '{limit}', for = '{period}' }}");
+                script("", &format!("pause = 'all';hold = '400ms'|{expect}"))
+            };
+            let message = format!("expected {kind} to complete within 200ms throughout {period}");
+            assert_output(&stall("200ms"), REPLAY, 1, &message);
+            assert_output(&stall("2s"), REPLAY, 0, "pass");
+        }
+    }
+    let twice = "expect = { writes-within = '200ms', for = '1s' }|kill = 'r3'|\
+                 expect = { reads-within = '200ms', for = '1s' }";
+    assert_output(&script("", twice), TRY, 0, "");
+    let no_period = script("", "expect.writes-within = '1s'");
+    assert_output(&no_period, REPLAY, 2, "`writes-within` needs `for`");
+}
+
+#[test]
+fn change_that_the_cluster_version_blocks_names_the_setting() {
+    let steps = "kill = 'r5'|after = '500ms';reconfigure.remove = 'r4'|expect.voters = ['r1', 'r2', 'r3', 'r5']";
+    let oldest = script("cluster.replicas = 5", steps);
+    assert_output(&oldest, REPLAY, 1, "`raise-version = true`");
+    let raised = format!("cluster.raise-version = true;{oldest}");
+    assert_output(&raised, REPLAY, 0, "pass");
+}
+
+#[test]
+fn leader_that_stays_is_expected_to_step_down() {
+    let body = script("", "expect = { no-leader = 'leader', within = '50ms' }");
+    assert_output(&body, REPLAY, 1, "expected the leader to step down within");
+}

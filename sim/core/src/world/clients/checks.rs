@@ -125,7 +125,11 @@ impl ClientChecks {
                     );
                     clients.submit(ctx, network, read);
                 }
-                Purpose::Workload | Purpose::Script(_) | Purpose::Marker(_) | Purpose::Value => {}
+                Purpose::Workload
+                | Purpose::Script(_)
+                | Purpose::Marker(_)
+                | Purpose::Value
+                | Purpose::Probe(_) => {}
             }
         }
     }

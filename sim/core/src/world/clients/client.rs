@@ -29,6 +29,8 @@ pub(crate) enum Purpose {
     Script(u32),
     /// A script step that expects a key to have a value.
     Value,
+    /// The step at this index of the script, which measures latency.
+    Probe(u32),
     /// A write that tests whether the cluster makes progress.
     Progress,
     /// A read of an audit.

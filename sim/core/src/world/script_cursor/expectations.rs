@@ -96,6 +96,9 @@ impl Running {
                 Some(has_version && operator.members.has_members(log, voters, learners))
             }
             Expectation::Operations(count) => Some(cluster.clients.acknowledged >= *count),
+            Expectation::Latency(kind, limit) => {
+                Some(self.probe.poll(cluster, reader, *kind, *limit, expired))
+            }
             Expectation::Lag {
                 node,
                 slots: (min, max),
@@ -151,7 +154,7 @@ impl Running {
                 Observed::Leader(cluster.trackers.leaders.latest())
             }
             Expectation::Configuration(_) => Observed::Membership(&cluster.membership.log),
-            Expectation::Halted(_) => Observed::Nothing,
+            Expectation::Halted(_) | Expectation::Latency(..) => Observed::Nothing,
         }
     }
 }

@@ -86,6 +86,12 @@ pub(super) fn of_condition(
             cluster.config.plan.workload.operations,
             of_replicas(cluster)
         ),
+        Expectation::Latency(kind, _) => format!(
+            "{} {} of the step has not completed in that time, and {}",
+            kind.name(),
+            step.probe.acknowledged + 1,
+            of_replicas(cluster)
+        ),
         Expectation::Lag {
             node,
             slots: (min, _),
@@ -104,9 +110,21 @@ pub(super) fn of_condition(
             } else {
                 "members count only once the change is complete and none awaits its replacement"
             };
-            why.to_owned()
+            format!("{why}{}", of_cluster_version(cluster))
         }
     }
+}
+
+/// Points out a cluster version below the newest, at which an engine may refuse a membership change.
+fn of_cluster_version(cluster: &DynCluster<'_>) -> String {
+    let newest = cluster.config.newest_version();
+    if cluster.membership.log.latest().version >= newest {
+        return String::new();
+    }
+    format!(
+        " (a cluster starts at its oldest version, and may need every member to leave it; \
+         `raise-version = true` in `[cluster]` raises it to {newest} before the first step)"
+    )
 }
 
 fn of_leader(cluster: &DynCluster<'_>, step: &Running) -> String {

@@ -11,6 +11,7 @@ use synod_scenario::internal::fault::{CrashTiming, Fault, ReplicaTarget};
 use synod_scenario::internal::kinds::Trait;
 use synod_scenario::internal::plan::{EntryDraw, ExpectedOutcome, Plan, Verb};
 
+use super::probe::Probe;
 use super::{
     Phase, Running, ScriptCursor, expectations::is_observable, explanation, quantified_replicas,
 };
@@ -128,6 +129,7 @@ impl ScriptCursor {
             read_at: Some(ctx.now),
             nodes,
             chosen: committed,
+            probe: Probe::of_step(self.step_number()),
             ..Running::default()
         });
     }
@@ -165,11 +167,11 @@ impl ScriptCursor {
                 ..
             } => {
                 self.background += usize::from(*background);
-                let index = u32::try_from(self.at).expect("step indices fit in 32 bits");
+
                 let request = RequestParameters {
                     client: *client,
                     call: call.clone(),
-                    purpose: Purpose::Script(index),
+                    purpose: Purpose::Script(self.step_number()),
                     patience: faults.cluster.config.plan.workload.patience,
                     on_refusal: if expect.contains(&ExpectedOutcome::Refused) {
                         OnRefusal::Fail
@@ -245,6 +247,8 @@ impl ScriptCursor {
                     holds => holds,
                 };
                 match holds {
+                    // An operation that began inside the period must meet its limit too.
+                    Some(true) if step.probe.is_waiting() => StepStatus::Pending,
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
                     _ if !self.expecting.includes(verb) => StepStatus::complete_if(expired),
                     None if expired => StepStatus::Failed(
@@ -264,7 +268,7 @@ impl ScriptCursor {
                         let mut why = explanation::of_condition(faults.cluster, step, what);
                         if let (Some(span), Some(end)) = (throughout, step.by) {
                             let held =
-                                Span(span.0.saturating_sub((end - faults.cluster.ctx.now).0));
+                                Span((span.0 + faults.cluster.ctx.now.0).saturating_sub(end.0));
                             why += &format!(", {held:#} into the step");
                         }
                         StepStatus::Failed(message, why)

@@ -705,6 +705,7 @@ fn expectation(
     let known = |select| targets.resolve_fixed(select);
     match condition {
         Condition::Operations(count) => Expectation::Operations(die.unsigned(count)),
+        Condition::Latency(kind, limit) => Expectation::Latency(*kind, die.span(limit)),
         Condition::Lag(node, slots) => Expectation::Lag {
             node: *node,
             slots: slots.0,

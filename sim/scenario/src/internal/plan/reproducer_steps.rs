@@ -253,6 +253,7 @@ fn expectation(what: &Expectation) -> String {
             )
         }
         Expectation::Operations(count) => format!("operations = {count}"),
+        Expectation::Latency(kind, limit) => format!("{}s-within = {}", kind.name(), span(*limit)),
         Expectation::Lag { node, slots } => {
             let slots = quoted(&SlotRange::format_range(*slots));
             format!("lag = {{ replica = \"{node}\", slots = {slots} }}")

@@ -1,7 +1,8 @@
 //! Decides whether a system under test can take the operations of a script.
 
 use synod_adapter::process::Subject;
-use synod_adapter::workload::OpaqueCall;
+use synod_adapter::workload::{OpaqueCall, OperationKind};
+use synod_linearizability::history::operation::Action;
 use synod_scenario::internal::model::{Condition, Scenario, Verb};
 
 use super::is_built_in;
@@ -55,6 +56,11 @@ fn problem_of(subject: &dyn Subject, verb: &Verb, is_built_in: bool) -> Option<S
             return Some(format!(
                 "has an expectation, which need not hold for the workload of `{name}`"
             ));
+        }
+        (Verb::Expect(expect), None) => {
+            let reads = matches!(expect.what, Condition::Latency(OperationKind::Read, _));
+            return (reads && !subject.dialect().offers(&Action::Get))
+                .then(|| format!("expects reads, which `{name}` does not support"));
         }
         _ => return None,
     };

@@ -43,7 +43,7 @@ pub struct Amount {
 const MILLISECOND: i64 = 1_000_000;
 
 /// Keys whose numbers must not change: identifiers, the cluster's shape, and required time limits.
-const FIXED_KEYS: [&str; 14] = [
+const FIXED_KEYS: [&str; 16] = [
     "format",
     "seed",
     "number",
@@ -56,6 +56,8 @@ const FIXED_KEYS: [&str; 14] = [
     "damage",
     "within",
     "for",
+    "writes-within",
+    "reads-within",
     "progress-within",
     "first-answer-within",
 ];

@@ -415,6 +415,11 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
             }
             stays
         }
+        // A latency limit need not hold for a smaller cluster: with two replicas, a slow follower is in every quorum.
+        Verb::Expect {
+            what: Expectation::Latency(..),
+            ..
+        } => false,
         _ => true,
     });
     left.overrides.retain_mut(|one| {
