@@ -28,7 +28,8 @@ const DEFAULT: &str = "default";
 ///
 /// A replica has one value for each boot: `window.r2 = [1, 4]` is `("window", Some(r2))` with `[1, 4]`. An
 /// entry for all replicas has one value, or in a scenario none for [`DEFAULT`].
-pub type KnobTable = BTreeMap<(&'static str, Option<Node>), Vec<u64>>;
+pub type KnobTable = BTreeMap<KnobKey, Vec<u64>>;
+pub(crate) type KnobKey = (&'static str, Option<Node>);
 
 form!(
     /// The `[knobs]` of a scenario.
@@ -156,19 +157,23 @@ pub fn knob_values(plan: &Plan, subject: &dyn Subject) -> KnobValues {
     })
 }
 
+/// Returns the entries under their keys in a file. In that order, `log-size` precedes `log.r1`.
+pub(crate) fn by_name(table: &KnobTable) -> BTreeMap<String, &[u64]> {
+    BTreeMap::from_iter(table.iter().map(|((name, replica), values)| {
+        let suffix = replica.map_or_else(String::new, |node| format!(".{node}"));
+        (format!("{name}{suffix}"), &values[..])
+    }))
+}
+
 /// Writes the `[knobs]` of a reproducer. Each key has its own line, which shrinking can remove.
 pub(crate) fn write(out: &mut String, table: &KnobTable) -> fmt::Result {
     if !table.is_empty() {
         writeln!(out, "\n[{KEY}]")?;
     }
-    // The lines are in the order of their text, in which `log-size` precedes `log.r1`.
-    let mut lines = BTreeMap::new();
-    for ((name, replica), values) in table {
-        let suffix = replica.map_or_else(String::new, |node| format!(".{node}"));
-        lines.insert(format!("{name}{suffix}"), &values[..]);
-    }
-    lines.iter().try_for_each(|(key, values)| match values {
-        [only] => writeln!(out, "{key} = {only}"),
-        _ => writeln!(out, "{key} = {values:?}"),
-    })
+    by_name(table)
+        .iter()
+        .try_for_each(|(key, values)| match values {
+            [only] => writeln!(out, "{key} = {only}"),
+            _ => writeln!(out, "{key} = {values:?}"),
+        })
 }

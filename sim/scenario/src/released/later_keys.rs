@@ -4,12 +4,14 @@
 //! On the way back, that text is loaded first, and the released fields then overwrite their part of the
 //! result. A program's edits therefore take effect, and a new setting needs no code here.
 
+use synod_adapter::assert::internal::knobs;
 use toml::de::{DeTable, DeValue};
 
 use super::form::*;
 use crate::internal::model::Scenario;
 use crate::internal::plan::reproducer_values::{join, quoted};
 use crate::internal::{View, form, kinds};
+use crate::knobs::KnobKey;
 use crate::problem::Source;
 use crate::steps::Extent;
 
@@ -74,6 +76,15 @@ fn inline(value: &DeValue<'_>) -> String {
             format!("{{ {} }}", join(entries))
         }
     }
+}
+
+/// Returns the knob and its values, if `key` and `text` are an entry of `own` such as `knobs.window.r2` and `1, 4`.
+pub(super) fn knob_entry(key: &str, text: &str) -> Option<(KnobKey, Vec<u64>)> {
+    let key = key.strip_prefix("knobs.")?;
+    let (name, replica) = key.split_once('.').unwrap_or((key, ""));
+    let knob = knobs().iter().find(|knob| knob.name == name)?;
+    let values = text.split(", ").flat_map(str::parse).collect();
+    Some(((knob.name, crate::select::node(replica)), values))
 }
 
 /// Returns a scenario that has only the settings in `text`.

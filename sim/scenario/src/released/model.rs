@@ -193,8 +193,12 @@ fn unpack(scenario: &Scenario) -> open::Scenario {
     scenario.write_to(&mut open);
     open.adaptive = scenario.is_adaptive();
     open.knobs.offered = Vec::from_iter(words(OFFERED_KNOBS).iter().flat_map(|it| it.parse()));
-    open.own
-        .retain(|key, _| ![MARK, OFFERED_KNOBS, LATER_KEYS].contains(&&**key));
+    open.own.retain(|key, words| {
+        let knob = later_keys::knob_entry(key, &words.0.concat());
+        let is_option = knob.is_none() && ![MARK, OFFERED_KNOBS, LATER_KEYS].contains(&&**key);
+        open.knobs.values.extend(knob);
+        is_option
+    });
     if let Some(all) = &mut open.checks.milestones
         && let names = take_assertions(all.get_mut())
         && !names.is_empty()
@@ -220,7 +224,7 @@ fn unpack(scenario: &Scenario) -> open::Scenario {
             open.steps.last_mut().map(|last| &mut last.verb),
             &mut step.verb,
         ) {
-            (None, open::Verb::Fault(fault)) if fault.kind.prepares_run() => {
+            (_, open::Verb::Fault(fault)) if fault.kind.prepares_run() => {
                 open.setup.push(fault.clone())
             }
             (Some(last @ open::Verb::Fault(_)), open::Verb::Invoke(invoke))

@@ -2,8 +2,10 @@
 //!
 //! Its script starts with the faults of the setup, and the route of an `invoke` is the step before it.
 //! [`Script`] groups them again. Each name of `checks.sometimes` is a milestone with the prefix `sometimes:`.
+//! Each knob is an entry of `cluster.knobs.own` with the prefix `knobs.`.
 
 use std::mem::{replace, take};
+use std::sync::OnceLock;
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::settings::EngineSettings;
@@ -147,8 +149,13 @@ fn unpack_step(step: &Step) -> open::Step {
 
 /// Returns the plan of a reproducer that has only the settings in `later_keys`.
 fn base(later_keys: &str) -> open::Plan {
+    static PLAIN: OnceLock<open::Plan> = OnceLock::new();
     let text = format!("repro.seed = 0\n{later_keys}");
-    open::draw::draw(&later_keys::load(&text), 0)
+    let draw = || open::draw::draw(&later_keys::load(&text), 0);
+    match later_keys {
+        "" => PLAIN.get_or_init(draw).clone(),
+        _ => draw(),
+    }
 }
 
 fn pack(open: &open::Plan, view: fn(&open::Plan) -> Plan) -> Plan {
@@ -177,13 +184,13 @@ fn pack(open: &open::Plan, view: fn(&open::Plan) -> Plan) -> Plan {
     let mut plan = view(&flat);
     let assertions = as_milestones(&open.checks.sometimes);
     plan.checks.milestones.splice(..0, assertions);
+    for (key, values) in crate::knobs::by_name(&take(&mut flat.knobs)) {
+        let text = open::reproducer_values::join(values.iter().map(u64::to_string));
+        plan.cluster.knobs.own.insert(format!("knobs.{key}"), text);
+    }
     // Only the settings are printed.
-    (
-        flat.script,
-        flat.nemesis,
-        flat.overrides,
-        flat.cluster.knobs.own,
-    ) = Default::default();
+    (flat.script, flat.nemesis, flat.overrides) = Default::default();
+    flat.cluster.knobs.own.clear();
     let text = open::reproducer::to_toml(&flat, &Default::default());
     let later = later_keys(DeTable::parse(&text).expect("a plan is TOML").get_ref());
     if !later.is_empty() {
@@ -195,9 +202,15 @@ fn pack(open: &open::Plan, view: fn(&open::Plan) -> Plan) -> Plan {
 fn unpack(plan: &Plan) -> open::Plan {
     let mut open = base(plan.cluster.knobs.own.get(LATER_KEYS).map_or("", |it| it));
     plan.write_to(&mut open);
-    open.cluster.knobs.own.remove(LATER_KEYS);
+    open.cluster.knobs.own.retain(|key, text| {
+        open.knobs.extend(later_keys::knob_entry(key, text));
+        key != LATER_KEYS && !key.starts_with("knobs.")
+    });
     open.checks.sometimes = take_assertions(&mut open.checks.milestones);
-    let Script { setup, steps } = Script::of(&plan.script);
+    // A program may have put its own steps before those of the setup.
+    let mut script = plan.script.clone();
+    script.sort_by_key(|step| keys_of("cluster", step).is_none());
+    let Script { setup, steps } = Script::of(&script);
     open.setup = setup.into_iter().map(Fault::to_open).collect();
     open.script = Vec::from_iter(steps.iter().map(|written| {
         let mut step = written.first.to_open();

@@ -115,12 +115,17 @@ fn an_action_without_an_exact_view_is_carried() {
 fn the_edits_of_a_program_combine_with_the_later_keys() {
     let knob = synod_adapter::assert::internal::knobs()[0];
     let line = format!("{} = {}", knob.name, knob.range.start());
-    let mut scenario = Scenario::from_open(&load(&format!("[knobs]\n{line}\n")));
+    let mut scenario = Scenario::from_open(&load(&format!(
+        "cluster.warm-up = true\n[knobs]\n{line}\n[[step]]\nsleep = '1s'\n"
+    )));
     scenario.cluster.replicas = Some(Spanned::new(0..0, crate::value::Ranged::fixed(5)));
     let mut plan = draw(&scenario, 0);
     plan.workload.keys = 77;
+    plan.script.reverse();
+    let key = format!("knobs.{}", knob.name);
+    assert_eq!(plan.cluster.knobs.own[&key], knob.range.start().to_string());
     let text = crate::plan::reproducer::to_toml(&plan, &Default::default());
-    for expected in [&line, "replicas = 5", "keys = 77"] {
+    for expected in [&line, "replicas = 5", "keys = 77", "warm-up = true"] {
         assert!(text.lines().any(|it| it == expected), "{expected}: {text}");
     }
 }

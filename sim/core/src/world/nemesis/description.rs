@@ -52,7 +52,10 @@ impl Display for FaultDescription<'_> {
         };
         let mut text = match &it.ends {
             Some((from, to)) => format!(" from{} to{}", end(from), end(to)),
-            None if it.cuts.is_empty() && it.fault.kind() == "partition" => {
+            None if it.cuts.is_empty()
+                && it.fault.when.is_none()
+                && it.fault.kind() == "partition" =>
+            {
                 " of no link".to_owned()
             }
             None if it.cuts.is_empty() => list(&Port::of_replicas(&it.nodes)),
