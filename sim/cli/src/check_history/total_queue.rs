@@ -1,14 +1,15 @@
 //! `check-history --model total-queue`: checks the history of an at-least-once queue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use synod_check::internal::MessageCounts;
-use synod_linearizability::history::input::{DataType, Nil, ReadOptions};
+use synod_linearizability::history::input::ReadOptions;
 use synod_linearizability::history::recorded::{
-    Invocation, Outcome, RecordedHistory, RecordedOperation,
+    Invocation, NEVER, Outcome, RecordedHistory, RecordedOperation,
 };
-use synod_linearizability::history::values::{ABSENT, ValueId};
+use synod_linearizability::history::values::{ABSENT, ValueId, ValueKind};
+use synod_linearizability::internal::for_total_queue;
 
 use super::{CheckHistoryArgs, FormatArg, text};
 use crate::{exit, history_source, terminal};
@@ -31,8 +32,10 @@ const VIOLATIONS: [(&str, Measure); 2] = [
     ("unexpected", MessageCounts::unexpected),
 ];
 
-/// Returns the counts of each value on each key, with its first line.
-fn count(history: &RecordedHistory) -> BTreeMap<(u32, ValueId), (MessageCounts, u32)> {
+/// The counts of each value on each key, with its first line.
+type Messages = BTreeMap<(u32, ValueId), (MessageCounts, u32)>;
+
+fn count(history: &RecordedHistory) -> Messages {
     let mut messages = BTreeMap::new();
     for operation in &history.operations {
         let (value, is_enqueue) = match (operation.asked, operation.outcome) {
@@ -44,7 +47,7 @@ fn count(history: &RecordedHistory) -> BTreeMap<(u32, ValueId), (MessageCounts, 
         let (counts, _) = messages
             .entry((operation.key, value))
             .or_insert((MessageCounts::default(), line));
-        counts.sent += u32::from(is_enqueue);
+        counts.sent += u32::from(is_enqueue && operation.call != NEVER);
         counts.confirmed += u32::from(is_enqueue && matches!(operation.outcome, Outcome::Ok(_)));
         counts.delivered += u32::from(!is_enqueue);
     }
@@ -57,7 +60,7 @@ fn doubts(history: &RecordedHistory) -> impl Iterator<Item = String> {
         .operations
         .iter()
         .partition(|it| it.asked == Invocation::Dequeue);
-    let last_enqueue = enqueues.iter().map(|it| it.call).max();
+    let last_enqueue = enqueues.iter().map(|it| it.call.min(it.ret)).max();
     let is_drained = dequeues.iter().any(|it| {
         matches!(it.outcome, Outcome::Ok(ABSENT) | Outcome::Fail) && Some(it.call) >= last_enqueue
     });
@@ -75,14 +78,59 @@ fn doubts(history: &RecordedHistory) -> impl Iterator<Item = String> {
     .map(str::to_owned)
 }
 
-pub(super) fn run(args: &CheckHistoryArgs, mut options: ReadOptions) -> u8 {
+fn shape(history: &RecordedHistory, value: ValueId) -> &'static str {
+    match history.values.get(value) {
+        Some((ValueKind::Text, _)) => "a string",
+        Some((_, [b'[', b'[', ..])) => "a list of lists",
+        Some((_, [b'[', ..])) => "a list",
+        Some((_, [b'#', b'{', ..])) => "a set",
+        Some((_, [b'{' | b'#', ..])) => "a map or record",
+        Some((_, text @ [b'-' | b'0'..=b'9', ..])) if text.contains(&b'.') => "a decimal",
+        Some((_, [b'-' | b'0'..=b'9', ..])) => "an integer",
+        _ => "a keyword or symbol",
+    }
+}
+
+/// Returns the likely mistake of the client, if the unexpected values do not look like those that were sent.
+fn likely_cause(history: &RecordedHistory, messages: &Messages) -> Option<String> {
+    let sent = messages.iter().filter(|(_, (counts, _))| counts.sent > 0);
+    let shapes = BTreeSet::from_iter(sent.clone().map(|((_, value), _)| shape(history, *value)));
+    let has_match = sent.clone().any(|(_, (counts, _))| counts.delivered > 0);
+    let ((_, example), _) = sent.clone().next()?;
+    let ((_, value), (_, line)) = messages.iter().find(|((_, value), (counts, _))| {
+        counts.unexpected() > 0 && !(has_match && shapes.contains(shape(history, *value)))
+    })?;
+    let found = shape(history, *value);
+    let difference = if shapes.contains(found) {
+        "no result is a value that was sent"
+    } else {
+        "a result has another shape than the values that were sent"
+    };
+    let cause = match history.values.get(*value) {
+        Some((ValueKind::Other, [b'[', ..] | [b'#', b'{', ..])) => {
+            "records a batch or a tuple; a dequeue returns one value, and a drain a flat collection"
+        }
+        Some((ValueKind::Other, [b'{' | b'#', ..])) => {
+            "records the whole message, and not its body"
+        }
+        _ => "does not decode the messages, or records a status in place of nil",
+    };
+    Some(format!(
+        "{difference}: line {line} has {found}, {}, but an enqueue has {}, {}; the likely cause is that the client {cause}",
+        text::value(history, *value, 40),
+        shape(history, *example),
+        text::value(history, *example, 40),
+    ))
+}
+
+pub(super) fn run(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
     if args.picture.is_some() {
         return terminal::fail(
             exit::USAGE,
             "`--model total-queue` checks no order, so it has no timeline for `--picture` (`--html`)",
         );
     }
-    (options.data_type, options.wanted.nil) = (DataType::Queue, Some(Nil::Absent));
+    let options = for_total_queue(options);
     let (history, mut warnings, has_crashed_drain) = match history_source::load(&args.file, options)
     {
         Ok(loaded) => (loaded.history, loaded.warnings, loaded.has_crashed_drain),
@@ -101,6 +149,7 @@ pub(super) fn run(args: &CheckHistoryArgs, mut options: ReadOptions) -> u8 {
         [_, 0] if has_crashed_drain => ("unknown", exit::INCONCLUSIVE),
         _ => ("invalid", exit::FAILED),
     };
+    warnings.extend(likely_cause(&history, &messages));
     if total(MessageCounts::lost) > 0 {
         warnings.extend(doubts(&history));
     }

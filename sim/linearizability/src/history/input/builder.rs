@@ -7,6 +7,7 @@ use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Parsed};
 use crate::history::input::line_error::ParseError;
 use crate::history::input::loaded::LoadedHistory;
+use crate::history::input::options::ReadOptions;
 use crate::history::input::outcome::Interpretation;
 use crate::history::input::pairing::Pairing;
 use crate::history::input::timeline::ProcessOrder;
@@ -27,6 +28,9 @@ const EXPECTED: &str = "lines such as `{\"process\": 0, \"type\": \"invoke\", \"
 /// Collects events and errors.
 pub struct HistoryBuilder {
     data_type: DataType,
+    only_counts: bool,
+    /// The first line whose function is ignored, and its error.
+    ignored: Option<(u32, ParseError)>,
     detector: TupleDetector,
     pairing: Pairing,
     /// The order of the first operation; all others must agree.
@@ -37,9 +41,12 @@ pub struct HistoryBuilder {
 }
 
 impl HistoryBuilder {
-    pub fn new(data_type: DataType) -> Self {
+    pub fn new(options: &ReadOptions) -> Self {
+        let data_type = options.data_type;
         Self {
             data_type,
+            only_counts: options.only_counts,
+            ignored: None,
             detector: TupleDetector::default(),
             pairing: Pairing::new(data_type),
             order: None,
@@ -68,6 +75,11 @@ impl HistoryBuilder {
             Ok(Parsed::Nemesis) => self.has_nemesis = true,
             Ok(Parsed::Other) => {}
             Ok(Parsed::ListAppend) => return Err(InputError::at(line, transaction::LIST_APPEND)),
+            Err(cause @ (ParseError::UnknownFunction(..) | ParseError::WrongModel(..)))
+                if self.only_counts =>
+            {
+                self.ignored.get_or_insert((line, cause));
+            }
             Err(cause) => {
                 let message = cause.to_string();
                 let same = |error: &&InputError| matches!(error, InputError::Line { message: known, .. } if *known == message);
@@ -108,7 +120,12 @@ impl HistoryBuilder {
     fn pair_released(&mut self) {
         for (event, layout) in self.detector.release() {
             let line = event.line;
-            if let Err(cause) = self.pairing.add(event, layout) {
+            let added = if self.only_counts {
+                self.pairing.add_loosely(event, layout)
+            } else {
+                self.pairing.add(event, layout)
+            };
+            if let Err(cause) = added {
                 self.errors.push(InputError::at(line, cause));
                 return;
             }
@@ -150,10 +167,18 @@ impl HistoryBuilder {
             ignored_result,
             ..
         } = self.pairing;
+        if let Some((line, cause)) = self.ignored {
+            if history.operations.is_empty() {
+                return Err(InputError::at(line, cause));
+            }
+            self.warnings.push(format!("operations other than enqueue, dequeue and drain are ignored; the first is in line {line}"));
+        }
         if history.operations.is_empty() && !self.has_nemesis {
             return Err(InputError::Empty { expected: EXPECTED });
         }
-        self.warnings.extend(timeline.assign(&mut history, order)?);
+        if !self.only_counts {
+            self.warnings.extend(timeline.assign(&mut history, order)?);
+        }
         self.warnings.extend(ignored_result.map(|line| {
             format!(
                 "the update in line {line} returns a value, but the counter model checks only the \

@@ -29,6 +29,8 @@ pub struct ReadOptions {
     pub wanted: ConventionOverrides,
     /// Where times come from.
     pub time_field: TimeField,
+    /// Whether the operations of a queue are only counted, so that their order and pairing do not matter.
+    pub(crate) only_counts: bool,
 }
 
 impl ReadOptions {
@@ -40,6 +42,7 @@ impl ReadOptions {
             format: Format::Auto,
             wanted: ConventionOverrides::default(),
             time_field: TimeField::Default,
+            only_counts: false,
         }
     }
 }

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::data_type::DataType;
+use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::line_error::EventError;
 use crate::history::input::outcome::{self, Interpretation};
+use crate::history::input::time::Timestamp;
 use crate::history::input::timeline::{ProcessOrder, Timeline};
 use crate::history::input::tuples::{self, Layout};
 use crate::history::recorded::{NEVER, Outcome, RecordedHistory, RecordedOperation};
@@ -42,6 +44,26 @@ struct Process {
     crashed: Option<u32>,
     /// Whether it is in a drain that logs each dequeue as an operation of its own.
     in_logged_drain: bool,
+}
+
+/// Returns the members of any collection, without nil. Those of a map are its pairs.
+fn members_of(value: &Edn) -> Option<Vec<Edn>> {
+    match value.untagged() {
+        Edn::List(items) | Edn::Set(items) => Some(
+            items
+                .iter()
+                .filter(|it| **it != Edn::Nil)
+                .cloned()
+                .collect(),
+        ),
+        Edn::Map(pairs) => Some(
+            pairs
+                .iter()
+                .map(|(key, value)| Edn::List(vec![key.clone(), value.clone()]))
+                .collect(),
+        ),
+        _ => None,
+    }
 }
 
 impl Pairing {
@@ -81,6 +103,52 @@ impl Pairing {
         let added = self.advance(&mut process, &event, layout);
         self.processes.insert(event.process, process);
         added
+    }
+
+    /// Takes the next event of a queue whose operations are only counted. A completion needs no invocation, and a
+    /// process may go on after any event.
+    pub fn add_loosely(&mut self, mut event: Event, layout: Layout) -> Result<(), EventError> {
+        if layout == Layout::Tuples {
+            tuples::unpack(&mut event)?;
+        }
+        event.time = Timestamp::Missing;
+        if event.kind == Kind::Ok && event.function.returns_result() {
+            let result = event.value.get_or_insert(Edn::Nil);
+            if event.function == Function::Drain
+                && let Some(members) = members_of(result)
+            {
+                *result = Edn::List(members);
+            }
+        }
+        if let Some(process) = self.processes.get_mut(&event.process) {
+            process.crashed = None;
+            let is_logged = |open| (open, event.function) == (Function::Drain, Function::Dequeue);
+            process
+                .open
+                .take_if(|(_, open)| event.kind == Kind::Invoke && !is_logged(*open));
+        }
+        match self.add(event.clone(), Layout::Plain) {
+            Err(
+                EventError::NoCall(_) | EventError::OtherOperation(..) | EventError::OtherValue(_),
+            ) => self.add_lone_completion(event),
+            added => added,
+        }
+    }
+
+    fn add_lone_completion(&mut self, event: Event) -> Result<(), EventError> {
+        let is_enqueue = event.function == Function::Enqueue;
+        if is_enqueue && event.kind != Kind::Ok {
+            return Ok(());
+        }
+        let call = Event {
+            kind: Kind::Invoke,
+            ..event.clone()
+        };
+        self.add(call, Layout::Plain)?;
+        if is_enqueue && let Some(operation) = self.history.operations.last_mut() {
+            operation.call = NEVER;
+        }
+        self.add(event, Layout::Plain)
     }
 
     fn advance(

@@ -50,7 +50,7 @@ impl HistoryReader {
     #[must_use]
     pub fn new(options: ReadOptions) -> Self {
         Self {
-            builder: HistoryBuilder::new(options.data_type),
+            builder: HistoryBuilder::new(&options),
             options,
             syntax: Syntax::Json,
             client_prefix: None,
