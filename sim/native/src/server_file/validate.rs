@@ -1,6 +1,7 @@
 //! Parses a server file, and checks what its types cannot express.
 
 mod client;
+mod slips;
 
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
@@ -19,7 +20,7 @@ use crate::setup::trial_setup;
 
 /// Parses the `text` of a file in `folder`. The problems are in the order of the file.
 pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem>> {
-    let file: ServerFile = toml::from_str(text).map_err(|error| vec![problem_of(&error)])?;
+    let file: ServerFile = toml::from_str(text).map_err(|error| slips::explain(text, &error))?;
     let mut validator = Validator {
         text,
         file: &file,
@@ -70,37 +71,6 @@ pub(crate) fn ignored_values(text: &str) -> Vec<Problem> {
         .chain(pairs)
         .filter_map(warning)
         .collect()
-}
-
-fn problem_of(error: &toml::de::Error) -> Problem {
-    let message = error.message();
-    let mut nouns = [("unknown field", "key"), ("unknown variant", "value")].into_iter();
-    let quoted = Vec::from_iter(message.split('`').skip(1).step_by(2));
-    match (
-        nouns.find(|(start, _)| message.starts_with(start)),
-        &quoted[..],
-        error.span(),
-    ) {
-        (Some((_, "key")), [name, ..], Some(place)) if is_top_level(name) => Problem::at(
-            place,
-            format!("`{name}` is not a known key here"),
-            "unknown key",
-            "this is a top-level key; move it above the first [table]",
-        ),
-        (Some((_, noun)), [name, known @ ..], Some(place)) => unknown(place, noun, name, known),
-        (_, _, Some(place)) if message.ends_with("an array of length 2") => Problem::at(
-            place,
-            "this key takes a list of two values",
-            "invalid here",
-            "write [first, second]",
-        ),
-        _ => Problem::from_toml(error),
-    }
-}
-
-fn is_top_level(key: &str) -> bool {
-    serde_json::from_str::<serde_json::Value>(crate::SCHEMA)
-        .is_ok_and(|schema| schema["properties"].get(key).is_some())
 }
 
 fn unknown(place: Range<usize>, noun: &str, name: &str, known: &[&str]) -> Problem {
