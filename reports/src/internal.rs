@@ -50,3 +50,6 @@ pub fn without_values(text: &str) -> String {
 pub fn html(page: &Page, details: &FailureDetails) -> String {
     crate::page::html::render(page, details)
 }
+
+/// The warning that only a compaction, about which the engine promises nothing, explains a missing write.
+pub const COMPACTED_UNREAD: &str = "warning:compacted-unread";

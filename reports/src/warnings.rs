@@ -18,7 +18,7 @@ pub const LEADER_STALL: &str = "warning:leader-stall";
 /// The key that marks a run in which the local states of a server's replicas could not be compared.
 pub const INCOMPARABLE_STATES: &str = "warning:incomparable-states";
 
-const EXPLANATIONS: [(&str, &str); 4] = [
+const EXPLANATIONS: [(&str, &str); 5] = [
     (
         INCOMPARABLE_STATES,
         "convergence was not checked, because `digest` or `client.local-get` failed, returned no data or kept changing",
@@ -27,6 +27,11 @@ const EXPLANATIONS: [(&str, &str); 4] = [
         ALWAYS_REFUSED,
         "the engine refused an operation of the workload permanently, so that operation is untested; \
          it may be too large",
+    ),
+    (
+        crate::internal::COMPACTED_UNREAD,
+        "acknowledged writes were compacted before any consumer read them, so their loss would go unnoticed; \
+         a server file can declare `keeps-newest` or `keeps-until-maintenance` under [feeds.log] or [feeds.watch]",
     ),
     (
         LOW_NEXT_INDEX,

@@ -4,7 +4,7 @@ use synod_reports::fingerprint::with_note;
 use synod_reports::internal::FailureDetails;
 
 pub use crate::checkers::mutual_exclusion::LockChecker;
-pub use crate::feeds::history::{Change, DeliverySource, FeedHistory};
+pub use crate::feeds::history::{Change, Compaction, Cursor, DeliverySource, FeedHistory};
 pub use crate::feeds::queue::MessageCounts;
 use crate::reason::{DetailField, FailureReason, Involved};
 pub use crate::trace::shown_ballot::shown_ballot;

@@ -346,6 +346,7 @@ impl NativeServer for Definition {
         Platform {
             has_page_cache: true,
             feeds: self.file.client.feeds(),
+            stream_rules: self.file.feeds.rules(),
             lacks_store: self.file.client.lacks_store(),
             replica_duty: self.file.client.replica_duty(),
             has_digest: self.file.digest.is_some(),

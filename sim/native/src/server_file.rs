@@ -23,6 +23,7 @@ use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
 pub(crate) use self::consumers::ConsumerRules;
+use self::consumers::FeedGuarantees;
 use self::operator::OperatorCommands;
 pub(crate) use self::validate::{ignored_values, parse};
 
@@ -222,6 +223,9 @@ pub(crate) struct ServerFile {
     pub milestones: BTreeMap<String, Pattern>,
     /// How the log shows a replica's role. Without this, the replica that replied last counts as the leader.
     pub leader: Option<LeaderPatterns>,
+    /// What the watch and the log may do, and what they keep.
+    #[serde(default)]
+    pub feeds: FeedGuarantees,
     /// How clients perform operations.
     pub client: ClientRules,
 }
@@ -536,6 +540,9 @@ pub(crate) struct OperationRules {
     /// The JSON pointer of the value in a reply to `get`, or in a mismatch. By default, `get` takes the whole
     /// body or string.
     pub value: Option<Placed<String>>,
+    /// In `produce`, and in `put` and `delete` with a watch, the JSON pointer of the write's position in the reply.
+    /// Consumers must get the write at that position.
+    pub position: Option<Placed<String>>,
     /// Requests that are sent first, in order. Later ones can use values from their replies. If one fails, the
     /// operation is refused, so none may change a key or a lock.
     #[serde(default)]

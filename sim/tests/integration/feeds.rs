@@ -29,12 +29,18 @@ for line in sys.stdin:
         if bug == "refuse": send(source, "error", in_reply_to=body["msg_id"], code=14)
         else: reply()
     if kind == "fetch": readers[source] = (body["msg_id"], body["position"])
+    # Keeps three records, and does not name the oldest. `trim-range` answers alike beyond the end.
+    if kind == "fetch" and bug.startswith("trim"):
+        stride, start = 1 if bug == "trim-range" else 10**6, body["position"]
+        if start <= (len(log) - 3) * stride or stride == 1 and start > len(log) + 1: reply(compacted=0)
+        else: reply(events=[{"position": at * stride, "value": it} for at, it in enumerate(log, 1) if at * stride >= start])
     if kind == "cancel": readers.pop(source, None)
     if kind == "enqueue": queue.append(body["value"] + "!" * (bug == "garble")); reply()
     if kind == "dequeue": reply(events=[{"value": it, "receipt": it} for it in queue[:1]])
     if kind == "dequeue" and bug == "pop": del queue[:1]
-    if kind == "ack": queue = [it for it in queue if it != body["receipt"]]; reply()
+    if kind == "ack": queue = [it for it in queue if it != body["receipt"] or bug == "deaf"]; reply()
     for reader, (request, start) in readers.items():
+        if bug.startswith("trim"): continue
         events = [{"position": at, "value": it} for at, it in enumerate(log, 1) if at >= start]
         send(reader, "fetch_ok", in_reply_to=request, events=events, more=True)
         readers[reader] = (request, max(start, len(log) + 1))
@@ -42,14 +48,10 @@ for line in sys.stdin:
 "#;
 
 #[track_caller]
-fn check_node(handshake: &str, steps: &str, (bug, status, text): (&str, i32, &str)) {
+fn check_node(handshake: &str, keys: &str, (bug, status, text): (&str, i32, &str)) {
     let folder = folder();
     fs::write(folder.path().join("node.py"), NODE).expect("the folder is writable");
-    write_scenario(
-        folder.path(),
-        "s",
-        &format!("cluster.replicas = 1\nstep = [{steps}]"),
-    );
+    write_scenario(folder.path(), "s", &format!("cluster.replicas = 1\n{keys}"));
     let command = format!("python3 node.py '{handshake}' {bug}");
     let result = run_with(
         folder.path(),
@@ -66,7 +68,7 @@ fn check_node(handshake: &str, steps: &str, (bug, status, text): (&str, i32, &st
 #[test]
 fn the_log_and_the_queue_of_a_child_process_are_checked() {
     let handshake = r#"{"operations": ["produce", "fetch", "enqueue", "dequeue", "ack"]}"#;
-    let steps = "{ consume = { replicas = 'r1', reconnect = '200ms', abandon = '100%' } }, { consume = 'r1' }, { consume = 'r1' }, { writes.operations = 20 }";
+    let steps = "step = [{ consume = { replicas = 'r1', reconnect = '200ms', abandon = '100%' } }, { consume = 'r1' }, { consume = 'r1' }, { writes.operations = 20 }]";
     for case in [
         ("none", 0, "duplicate-delivery"),
         ("twice", 1, "appears twice"),
@@ -80,6 +82,24 @@ fn the_log_and_the_queue_of_a_child_process_are_checked() {
         r#"{"operations": ["produce"]}"#,
         "",
         ("none", 2, "a log needs"),
+    );
+}
+
+#[test]
+fn a_consumer_finds_the_oldest_position_and_the_unread_writes_are_a_warning() {
+    for mode in ["trim", "trim-range"] {
+        let handshake = r#"{"operations": ["produce", "fetch"]}"#;
+        check_node(handshake, "", (mode, 0, "warning:compacted-unread"));
+    }
+}
+
+#[test]
+fn a_queue_that_ignores_acks_is_blamed_for_that() {
+    let handshake = r#"{"operations": ["enqueue", "dequeue", "ack"]}"#;
+    check_node(
+        handshake,
+        "heal.progress-within = '1s'",
+        ("deaf", 1, "their acks fail or have no effect"),
     );
 }
 
@@ -118,5 +138,48 @@ fn total_queue_allows_duplicates_and_any_order_but_no_loss() {
         let result = run(folder.path(), "check-history h.edn --model total-queue");
         assert_eq!((result.status, &*result.stderr), (Some(status), ""));
         assert!(result.stdout.contains(text), "{}", result.stdout);
+    }
+}
+
+#[test]
+fn total_queue_reads_loose_histories_and_explains_other_shapes() {
+    for (events, status, text) in [
+        ("invoke drain nil; ok drain #{7}", 0, "1 delivered"),
+        ("ok drain (7 nil)", 0, "1 delivered"),
+        (
+            "invoke dequeue nil; info dequeue nil; ok dequeue 7",
+            0,
+            "1 delivered",
+        ),
+        (
+            "invoke dequeue nil; invoke drain nil; ok drain [7]",
+            0,
+            "1 delivered",
+        ),
+        (
+            "invoke stats nil; ok read 1; ok dequeue 7",
+            0,
+            "the first is in line 3",
+        ),
+        ("ok enqueue 8; ok drain [7 8]", 1, "unexpected: the value 8"),
+        ("ok dequeue \"7\"", 1, "does not decode"),
+        ("ok dequeue [7]", 1, "a batch"),
+        ("ok drain [{:body 7}]", 1, "the whole message"),
+    ] {
+        let folder = folder();
+        let events = format!("invoke enqueue 7; ok enqueue 7; {events}");
+        let lines = events.split("; ").map(|event| {
+            let words = Vec::from_iter(event.splitn(3, ' '));
+            format!(
+                "{{:process 0 :type :{} :f :{} :value {}}}\n",
+                words[0], words[1], words[2]
+            )
+        });
+        fs::write(folder.path().join("h.edn"), String::from_iter(lines))
+            .expect("the folder is writable");
+        let result = run(folder.path(), "check-history h.edn --model total-queue");
+        let output = result.stdout + &result.stderr;
+        assert_eq!(result.status, Some(status), "{events}: {output}");
+        assert!(output.contains(text), "{events}: {output}");
     }
 }

@@ -37,6 +37,21 @@ impl Feed {
     }
 }
 
+/// The declared freedoms and promises of a watch or a log.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct StreamRules {
+    /// Whether consecutive events may have one position.
+    pub shares_positions: bool,
+    /// Whether a write may appear again at later positions.
+    pub has_duplicates: bool,
+    /// Whether a reply may begin with events below the requested position.
+    pub sends_whole_batches: bool,
+    /// The number of newest writes that no compaction removes.
+    pub keeps_newest: u32,
+    /// Whether nothing is compacted before the first maintenance command.
+    pub keeps_until_maintenance: bool,
+}
+
 /// The first position of each [`Feed`] that an engine has.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Feeds(pub [Option<u64>; 3]);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 pub use synod_assert::collector::Kind;
 
-use crate::ids::FaultNumber;
+use crate::ids::{Client, FaultNumber};
 use crate::server::TaskOutcome;
 
 /// Work whose result a machine reports as an [`Observation`].
@@ -39,6 +39,13 @@ pub enum Observation {
     Exchange(String),
     /// The start of a document for a consumer that has no event with a value.
     NoEvents(String),
+    /// The reply to a write names its position in a watch or a log.
+    WritePosition {
+        /// The client and the sequence number of the write.
+        request: (Client, u64),
+        /// The position.
+        position: u64,
+    },
     /// A request for a lock was answered. The outcome is `None` if no rule fits the reply.
     LockReply(Option<TaskOutcome>),
     /// The command with this key of the server file has ended. A failure has its output.

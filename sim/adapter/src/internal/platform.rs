@@ -33,6 +33,8 @@ pub struct Platform {
     pub feeds: super::feed::Feeds,
     /// Whether the engine has only those, and no key-value store.
     pub lacks_store: bool,
+    /// The rules of each [`Feed`](super::feed::Feed). A queue has none.
+    pub stream_rules: [super::feed::StreamRules; 3],
     /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
     pub refuses_old_copies: bool,
     /// Whether the ballots of its leaders and candidates are stand-ins that only order them, and are never shown.

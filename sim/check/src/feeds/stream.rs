@@ -9,12 +9,15 @@ use std::collections::BTreeMap;
 /// The number of earlier writes.
 pub type WriteId = usize;
 
+/// A position that only one event has. Where events share the server's positions, it includes an index.
+pub type Place = u128;
+
 /// The first event that a consumer has received at or after the position `from`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Delivery<S> {
     pub write: WriteId,
-    pub from: u64,
-    pub position: u64,
+    pub from: Place,
+    pub position: Place,
     /// Identifies the delivery for the caller.
     pub source: S,
 }
@@ -40,22 +43,26 @@ pub enum Anomaly<S> {
 struct Write {
     /// The first write that began after this one was acknowledged or delivered.
     first_later: WriteId,
-    position: Option<u64>,
+    /// The lowest position at which it was delivered.
+    position: Option<Place>,
 }
 
 /// The writes and the deliveries of one stream.
 #[derive(Clone, Debug)]
 pub struct StreamHistory<S> {
-    pub first_position: u64,
+    pub first_position: Place,
+    /// Whether a write may have further copies, at any later position.
+    has_duplicates: bool,
     writes: Vec<Write>,
     /// For each position, the delivery with the lowest `from`.
-    events: BTreeMap<u64, Delivery<S>>,
+    events: BTreeMap<Place, Delivery<S>>,
 }
 
 impl<S: Copy> StreamHistory<S> {
-    pub const fn new(first_position: u64) -> Self {
+    pub const fn new(first_position: Place, has_duplicates: bool) -> Self {
         Self {
             first_position,
+            has_duplicates,
             writes: Vec::new(),
             events: BTreeMap::new(),
         }
@@ -78,12 +85,34 @@ impl<S: Copy> StreamHistory<S> {
         self.writes[write].first_later <= later
     }
 
-    pub fn positions(&self) -> impl ExactSizeIterator<Item = u64> {
+    pub fn positions(&self) -> impl ExactSizeIterator<Item = Place> {
         self.events.keys().copied()
     }
 
-    pub fn first_write_from(&self, position: u64) -> Option<WriteId> {
-        self.events.range(position..).next().map(|(_, it)| it.write)
+    pub fn events_from(&self, position: Place) -> impl Iterator<Item = &Delivery<S>> {
+        self.events.range(position..).map(|(_, it)| it)
+    }
+
+    pub fn first_event_of(&self, write: WriteId) -> Option<Delivery<S>> {
+        self.writes[write].position.map(|it| self.events[&it])
+    }
+
+    /// Returns for each write whether it has taken effect, and is known to have no event at or after `oldest`.
+    pub fn absent_from(&self, oldest: Place) -> Vec<bool> {
+        let mut end = oldest;
+        for event in self.events_from(oldest) {
+            if event.from <= end {
+                end = event.position + 1;
+            }
+        }
+        let newest = self.events.range(..end).map(|(_, it)| it.write).max();
+        let mut absent = Vec::from_iter(self.writes.iter().map(|it| {
+            Some(it.first_later) <= newest || it.position.is_some() && !self.has_duplicates
+        }));
+        for event in self.events_from(oldest) {
+            absent[event.write] = false;
+        }
+        absent
     }
 
     /// Compares `new` with the earlier deliveries.
@@ -93,7 +122,7 @@ impl<S: Copy> StreamHistory<S> {
         }
         if let Some(other) = self.writes[new.write]
             .position
-            .filter(|it| *it != new.position)
+            .filter(|it| *it != new.position && !self.has_duplicates)
         {
             return Err(Anomaly::Duplicate(new, self.events[&other]));
         }
@@ -109,7 +138,8 @@ impl<S: Copy> StreamHistory<S> {
             _ => {}
         }
         self.events.insert(new.position, new);
-        self.writes[new.write].position = Some(new.position);
+        let lowest = self.writes[new.write].position.get_or_insert(new.position);
+        *lowest = new.position.min(*lowest);
         self.acknowledge(new.write);
         Ok(())
     }
@@ -119,7 +149,8 @@ impl<S: Copy> StreamHistory<S> {
         // For each write, the last position that it must follow.
         let mut follows = vec![None; self.writes.len()];
         // For each range without an unread hole, its last position and the newest write up to there.
-        let mut ranges: Vec<(u64, &Delivery<S>)> = Vec::new();
+        let mut ranges: Vec<(Place, &Delivery<S>)> = Vec::new();
+        let mut is_placed = vec![false; self.writes.len()];
         for event in self.events.values() {
             let first_later = self.writes[event.write].first_later;
             let newest = ranges
@@ -127,10 +158,15 @@ impl<S: Copy> StreamHistory<S> {
                 .map(|it| it.1)
                 .filter(|it| it.write > event.write)
                 .unwrap_or(event);
-            if newest.write >= first_later {
+            if newest.write < first_later {
+                is_placed[event.write] = true;
+            } else if !self.has_duplicates {
                 return Err(Anomaly::Reordered(*newest, *event));
             }
-            if let Some(bound) = follows.get_mut(first_later) {
+            // Later writes need not follow an event that may be a copy.
+            if !self.has_duplicates
+                && let Some(bound) = follows.get_mut(first_later)
+            {
                 *bound = Some(event.position);
             }
             ranges.pop_if(|(end, _)| event.from <= *end + 1);
@@ -144,7 +180,7 @@ impl<S: Copy> StreamHistory<S> {
         let mut range = 0;
         for (id, write) in self.writes.iter().enumerate() {
             bound = bound.max(follows[id]);
-            let (Some(bound), None) = (bound, write.position) else {
+            let (Some(bound), false) = (bound, is_placed[id]) else {
                 continue;
             };
             while ranges[range].0 < bound {
@@ -156,7 +192,11 @@ impl<S: Copy> StreamHistory<S> {
                     .events
                     .values()
                     .find(|it| it.write >= write.first_later);
-                return Err(Anomaly::Lost(*first_later.unwrap_or(ranges[range].1), id));
+                let later = *first_later.unwrap_or(ranges[range].1);
+                return Err(match self.first_event_of(id) {
+                    Some(event) => Anomaly::Reordered(later, event),
+                    None => Anomaly::Lost(later, id),
+                });
             }
         }
         Ok(())

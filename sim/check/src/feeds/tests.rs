@@ -21,14 +21,14 @@ enum Step {
 fn deliver(write: usize, from: u64, position: u64) -> Step {
     Step::Deliver(Delivery {
         write,
-        from,
-        position,
+        from: from.into(),
+        position: position.into(),
         source: (),
     })
 }
 
 fn check(steps: impl IntoIterator<Item = Step>) -> Result<(), Anomaly<()>> {
-    let mut history = StreamHistory::new(0);
+    let mut history = StreamHistory::new(0, false);
     for step in steps {
         match step {
             Step::Invoke(_) => history.invoke(),
@@ -58,8 +58,8 @@ fn explains(positions: &[Option<u64>], steps: &[Step]) -> bool {
                 let read = positions
                     .iter()
                     .flatten()
-                    .filter(|at| (it.from..=it.position).contains(at));
-                positions[it.write] == Some(it.position)
+                    .filter(|at| (it.from..=it.position).contains(&u128::from(**at)));
+                positions[it.write].map(u128::from) == Some(it.position)
                     && read.count() == 1
                     && precedes_later_writes(it.write)
             }

@@ -5,6 +5,7 @@
 
 mod consumer;
 pub(super) mod drain;
+mod oldest_search;
 mod replies;
 
 use std::collections::BTreeMap;

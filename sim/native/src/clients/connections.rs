@@ -18,7 +18,7 @@ use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::address::Family;
 use crate::kernel::net::socket::{Protocol, Socket};
 use crate::kernel::net::{Network, SocketId, address_of};
-use crate::server_file::{ClientRules, OperationRules};
+use crate::server_file::ClientRules;
 use crate::server_log::printable;
 
 /// The most open attempts of one read. Beyond that, the oldest is abandoned.
@@ -225,7 +225,7 @@ impl Connections {
             }
             match (&exchange.origin, reply.as_ref()) {
                 (Origin::Client(client, sequence, action), reply) => answer(
-                    (self.rules, exchange.operation.rules),
+                    (self.rules, &exchange.operation),
                     (client, sequence, action),
                     reply,
                     out,
@@ -336,7 +336,7 @@ fn lock_note(lock: &LockRequest, text: &str) -> Output {
 
 /// Tells the client what `reply` means. A write with an unknown outcome gets no answer, and times out.
 fn answer(
-    (rules, operation): (&ClientRules, &OperationRules),
+    (rules, operation): (&ClientRules, &Operation),
     (client, sequence, action): (&Client, &u64, &Action),
     reply: Option<&reply::Reply>,
     out: &mut Vec<Output>,
@@ -349,7 +349,7 @@ fn answer(
         ));
     }
     let meaning = reply.map_or(Meaning::Unknown, |reply| {
-        meaning::of(rules, operation, action, reply)
+        meaning::of(rules, operation.rules, action, reply)
     });
     if let (Meaning::Unknown | Meaning::Unrecognised | Meaning::NoValue, Some(reply)) =
         (&meaning, reply)
@@ -368,6 +368,17 @@ fn answer(
             )),
             _ => {}
         }
+    }
+    if let (Meaning::Done(_), Some(reply), Some(pointer)) =
+        (&meaning, reply, &operation.rules.position)
+        && operation.is_for_feed
+    {
+        let Some(position) = meaning::position_in(reply, pointer) else {
+            let label = format!("(no number found at `position`) {}", reply.status);
+            return seen.push(observations::unrecognised(&label, &reply.body));
+        };
+        let request = (*client, *sequence);
+        seen.push(Observation::WritePosition { request, position });
     }
     let answer = match meaning {
         Meaning::Done(result) => ClientReply::done(Session(0), *sequence, result),

@@ -1,4 +1,5 @@
-//! Performs the requests of consumers over HTTP. Each consumer has one connection.
+//! Performs the requests of consumers over HTTP. Each consumer has one connection, and a second one for its acks
+//! while a dequeue streams.
 
 use std::collections::BTreeMap;
 
@@ -30,6 +31,8 @@ struct OpenRequest {
     socket: SocketId,
     reader: DocumentReader,
     is_paused: bool,
+    /// Whether an earlier dequeue has opened the stream.
+    is_continued: bool,
 }
 
 #[derive(Clone)]
@@ -37,6 +40,8 @@ pub(super) struct ConsumerConnections {
     rules: &'static ClientRules,
     idle: BTreeMap<Client, SocketId>,
     open: BTreeMap<Client, OpenRequest>,
+    /// The dequeues that have delivered messages and still stream. To close one could requeue those.
+    held: BTreeMap<Client, OpenRequest>,
 }
 
 fn output(to: Client, reply: &ConsumerReply) -> Output {
@@ -67,6 +72,7 @@ impl ConsumerConnections {
             rules,
             idle: BTreeMap::new(),
             open: BTreeMap::new(),
+            held: BTreeMap::new(),
         }
     }
 
@@ -94,6 +100,16 @@ impl ConsumerConnections {
         if let Some(abandoned) = self.open.remove(&client) {
             net.close(abandoned.socket);
         }
+        if !matches!(operation, ConsumerOperation::Ack { .. })
+            && let Some(mut stream) = self.held.remove(&client)
+        {
+            if matches!(operation, ConsumerOperation::Dequeue) {
+                (stream.id, stream.is_continued) = (id, true);
+                self.open.insert(client, stream);
+                return;
+            }
+            net.close(stream.socket);
+        }
         let Some((rules, request)) = self.encode(net, operation, id) else {
             return self
                 .idle
@@ -114,6 +130,7 @@ impl ConsumerConnections {
                 socket,
                 reader: DocumentReader::default(),
                 is_paused: false,
+                is_continued: false,
             },
         );
     }
@@ -180,7 +197,7 @@ impl ConsumerConnections {
         out: &mut Vec<Output>,
         seen: &mut Vec<Observation>,
     ) -> bool {
-        let mut has_news = false;
+        let (mut has_news, mut unanswered) = (false, Vec::new());
         self.open.retain(|client, request| {
             if request.is_paused || net[request.socket].peek(1) == Err(EAGAIN) {
                 return true;
@@ -227,16 +244,31 @@ impl ConsumerConnections {
             }
             reply.more = state == BodyState::Open && wrong.is_none() && reply.compacted.is_none();
             let head = request.reader.head.as_ref();
-            if !reply.more || head.is_some_and(|it| it.status.starts_with('2')) {
+            if request.is_continued && state == BodyState::Complete && documents.is_empty() {
+                // The end of an earlier reply does not show that the queue is empty.
+                unanswered.push((*client, request.id));
+            } else if !reply.more || head.is_some_and(|it| it.status.starts_with('2')) {
                 out.push(output(*client, &reply));
             }
             if state == BodyState::Complete && head.is_some_and(|it| it.keeps_connection) {
-                self.idle.insert(*client, request.socket);
+                if let Some(other) = self.idle.insert(*client, request.socket) {
+                    net.close(other);
+                }
             } else if !reply.more {
                 net.close(request.socket);
             }
+            let is_dequeue = request.rules.is_some_and(|it| it.receipt.is_some());
+            if reply.more && is_dequeue && !reply.events.is_empty() {
+                self.held.insert(*client, request.clone());
+                return false;
+            }
             reply.more
         });
+        for (client, msg_id) in unanswered {
+            let operation = ConsumerOperation::Dequeue;
+            let request = json!(ConsumerRequest { msg_id, operation }).to_string();
+            self.on_request(net, client, request.as_bytes(), out, seen);
+        }
         has_news
     }
 }
@@ -295,12 +327,16 @@ fn event_of(client: &ClientRules, rules: &ConsumerRules, event: &Value) -> Optio
         meaning::decode(text.into(), client.encoding)
             .map(|it| String::from_utf8_lossy(&it).into_owned())
     };
+    let is_delete = rules
+        .deleted
+        .as_deref()
+        .is_some_and(|it| it.0.is_match(&event.to_string()));
     Some(FeedEvent {
         position: field(&rules.position, "0")?.parse().ok()?,
         key: decode(field(&rules.key, "")?)?,
         // No client writes an empty value.
         value: Some(decode(scalar_at(event, &rules.value).unwrap_or_default())?)
-            .filter(|it| !it.is_empty()),
+            .filter(|it| !it.is_empty() && !is_delete),
         receipt: field(&rules.receipt, "")?,
     })
 }

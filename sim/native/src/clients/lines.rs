@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use synod_adapter::internal::Observation;
 use synod_adapter::internal::feed::{ConsumerReply, Feeds};
 use synod_adapter::kit::client_codec::{self, Request};
-use synod_adapter::{Client, Node, Output};
+use synod_adapter::{Client, ClientReply, Node, Output};
 use synod_external::client_lines::{decode_reply, request_body_with};
 
 use super::integers;
@@ -181,7 +181,18 @@ impl LineChannel {
         }
         out.push(
             match decode_reply(&body, |name| self.replica_named(name)).ok()? {
-                Some(reply) => client_codec::reply(client, &reply),
+                Some(reply) => {
+                    if let ClientReply::Done { sequence, .. } = reply
+                        && !self.feeds.is_empty()
+                        && !body["position"].is_null()
+                    {
+                        self.observations.push(Observation::WritePosition {
+                            request: (client, sequence),
+                            position: body["position"].as_u64()?,
+                        });
+                    }
+                    client_codec::reply(client, &reply)
+                }
                 None => {
                     self.observations.push(Observation::IndefiniteReply);
                     note(&format!("(reply to {client})"), body.to_string().as_bytes())

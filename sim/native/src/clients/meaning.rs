@@ -89,6 +89,13 @@ pub(super) fn scalar_at(document: &Value, pointer: &str) -> Option<String> {
     }
 }
 
+/// Returns the position that `reply` has at `pointer`.
+pub(super) fn position_in(reply: &Reply, pointer: &str) -> Option<u64> {
+    scalar_at(&serde_json::from_slice(&reply.body).ok()?, pointer)?
+        .parse()
+        .ok()
+}
+
 pub(super) fn of(
     rules: &ClientRules,
     operation: &OperationRules,

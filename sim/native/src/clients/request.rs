@@ -40,6 +40,8 @@ pub(super) struct Operation {
     pub expected: Vec<u8>,
     /// The `before` requests that have yet to succeed.
     pub earlier: &'static [EarlierRequest],
+    /// Whether it has the key of a feed.
+    pub is_for_feed: bool,
     /// Selects among the alternatives.
     turn: u64,
 }
@@ -51,6 +53,7 @@ impl Operation {
             arguments,
             expected: Vec::new(),
             earlier: &rules.before,
+            is_for_feed: false,
             turn,
         }
     }
@@ -70,6 +73,10 @@ impl Operation {
         .map(|(name, bytes)| (name, text(rules, bytes)));
         Some(Self {
             expected: expected.into(),
+            is_for_feed: rules
+                .feeds()
+                .iter()
+                .any(|it| call.key.starts_with(it.key().as_bytes())),
             ..Self::new(rules.of_call(call)?, arguments.into(), turn)
         })
     }

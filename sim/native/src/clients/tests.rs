@@ -1,5 +1,7 @@
 //! Tests of requests and replies, with the test in the place of the server.
 
+mod feeds;
+
 use synod_adapter::internal::Observation;
 use synod_adapter::{Client, Node, Output, Refusal, Return};
 

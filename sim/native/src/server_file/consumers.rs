@@ -1,6 +1,7 @@
 //! The keys with which a server file reads a watch, a log or a queue.
 
 use serde::Deserialize;
+use synod_adapter::internal::feed::StreamRules;
 
 use super::{Pattern, Placed, Template};
 
@@ -26,6 +27,8 @@ pub(crate) struct ConsumerRules {
     pub key: Option<Placed<String>>,
     /// The JSON pointer of the value in an event. A watch's event without a value is a delete.
     pub value: Placed<String>,
+    /// In `watch`, events that are deletes although they have a value. The pattern sees one event, as JSON without spaces.
+    pub deleted: Option<Placed<Pattern>>,
     /// In `dequeue`, the JSON pointer of a message's `{receipt}`.
     pub receipt: Option<Placed<String>>,
     /// The position from which a new consumer reads everything. By default, 1.
@@ -34,4 +37,52 @@ pub(crate) struct ConsumerRules {
     pub compacted: Option<Pattern>,
     /// Further documents that have no events, such as a heartbeat, or an error status for an empty queue.
     pub empty: Option<Pattern>,
+}
+
+/// The freedoms and promises of the server's feeds.
+#[derive(Deserialize, Default)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, expecting = "a table with `watch` or `log`")]
+pub(crate) struct FeedGuarantees {
+    /// Those of the watch.
+    pub watch: Option<StreamGuarantees>,
+    /// Those of the log.
+    pub log: Option<StreamGuarantees>,
+}
+
+/// The freedoms and promises of a watch or a log. By default, it has none of them.
+#[derive(Deserialize, Clone, Copy, Default)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(
+    default,
+    deny_unknown_fields,
+    rename_all = "kebab-case",
+    expecting = "a table such as { duplicates = true }"
+)]
+pub(crate) struct StreamGuarantees {
+    /// Whether consecutive events may have one position, as after a transaction or a group commit.
+    shared_positions: bool,
+    /// Whether a write may appear again at later positions, as after an internal retry.
+    duplicates: bool,
+    /// Whether a reply may begin with events below the requested position. The consumer skips them.
+    whole_batches: bool,
+    /// The number of newest writes to this feed that no compaction removes.
+    keeps_newest: u32,
+    /// Whether the server compacts nothing until a maintenance command has started.
+    keeps_until_maintenance: bool,
+}
+
+impl FeedGuarantees {
+    /// Returns the rules of each feed.
+    pub fn rules(&self) -> [StreamRules; 3] {
+        [self.watch, self.log, None]
+            .map(Option::unwrap_or_default)
+            .map(|it| StreamRules {
+                shares_positions: it.shared_positions,
+                has_duplicates: it.duplicates,
+                sends_whole_batches: it.whole_batches,
+                keeps_newest: it.keeps_newest,
+                keeps_until_maintenance: it.keeps_until_maintenance,
+            })
+    }
 }

@@ -157,6 +157,29 @@ fn each_error_points_at_its_cause() {
             "two values",
         ),
         ("GET /", "/", "\"/{key}", "invalid HTTP request"),
+        ("\"3s\"", "3", "3", "with its unit"),
+        ("\"http\"", "1", "1", "one of \"resp\""),
+        ("[client]", "[[client]]", "[[client]]", "one table"),
+        (
+            "[client]",
+            "retry = 'x'\n[client]",
+            "retry",
+            "belongs in [client]",
+        ),
+        ("command =", "comand =", "comand", "did you mean `command`"),
+        ("'^404'", r#""\d""#, "", "single quotes"),
+        (
+            "[client]",
+            "feeds.log.duplicates = true\n[client]",
+            "\"http",
+            "have no log",
+        ),
+        (
+            "body =",
+            "position = '/at', body =",
+            "'/at",
+            "does not apply",
+        ),
     ] {
         let text = VALID.replace(old, new);
         let problems = parse(&text, "/".as_ref()).err().unwrap_or_default();
@@ -172,6 +195,17 @@ fn each_error_points_at_its_cause() {
             "{new}: {problem:?}"
         );
     }
+}
+
+#[test]
+fn all_slips_are_reported_at_once() {
+    let text = VALID
+        .replace("peer =", "pear =")
+        .replace("kill", "kil")
+        .replace("80", "'80'");
+    let problems = parse(&text, "/".as_ref()).err().unwrap_or_default();
+    let places = Vec::from_iter(problems.into_iter().map(|it| &text[it.place.unwrap()]));
+    assert_eq!(places, ["pear", "\"kil\"", "'80'"]);
 }
 
 #[test]

@@ -196,8 +196,11 @@ impl Clients {
             return self.weak_reads.on_invoked(state.number, request, mode);
         }
         self.invoked += 1;
-        self.producers
-            .on_invoked(&request.call, request.since.number);
+        self.producers.on_invoked(
+            (state.number, request.sequence),
+            &request.call,
+            request.since.number,
+        );
         self.service.on_invoke(ctx.now);
         ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());
         ctx.emit(&Event::Invoked {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::ids::Client;
 use synod_adapter::internal::feed::Feed;
 use synod_check::internal::{Change, FeedHistory};
 use synod_check::trace::notice::Notice;
@@ -24,6 +25,8 @@ pub(crate) struct Producers {
     /// event. A key is deleted at most once, so that the event identifies its write.
     watched: [(usize, bool); WATCHED_KEYS],
     can_delete: bool,
+    /// The writes to feeds, by client and sequence number.
+    requests: BTreeMap<(Client, u64), Call>,
 }
 
 fn watched_key(number: usize) -> Text {
@@ -39,7 +42,11 @@ impl Producers {
         let history = |feed| {
             Some((
                 feed,
-                FeedHistory::new(feed, platform.feeds.0[feed as usize]?),
+                FeedHistory::new(
+                    feed,
+                    platform.feeds.0[feed as usize]?,
+                    platform.stream_rules[feed as usize],
+                ),
             ))
         };
         Self {
@@ -47,6 +54,7 @@ impl Producers {
             takes_all_writes: platform.lacks_store,
             watched: std::array::from_fn(|number| (number, false)),
             can_delete: config.subject.dialect().offers(&Action::Delete),
+            requests: BTreeMap::new(),
         }
     }
 
@@ -97,9 +105,27 @@ impl Producers {
         ))
     }
 
-    pub fn on_invoked(&mut self, call: &Call, event: u64) {
+    pub fn on_invoked(&mut self, request: (Client, u64), call: &Call, event: u64) {
         if let Some((history, change)) = self.history_of(call) {
             history.invoke(change, event);
+            self.requests.insert(request, call.clone());
+        } else {
+            // The clients of a fork use their sequence numbers again.
+            self.requests.remove(&request);
+        }
+    }
+
+    pub fn on_position(&mut self, request: (Client, u64), position: u64) {
+        if let Some(call) = self.requests.remove(&request)
+            && let Some((history, change)) = self.history_of(&call)
+        {
+            history.name_position(&change, position);
+        }
+    }
+
+    pub fn on_maintenance(&mut self, event: u64) {
+        for history in self.histories.values_mut() {
+            history.maintain(event);
         }
     }
 

@@ -76,6 +76,9 @@ impl DynCluster<'_> {
         let mut names = self.config.platform.maintenance.to_vec();
         names.retain(|other| name.is_none_or(|name| name == *other));
         if !names.is_empty() {
+            self.clients
+                .producers
+                .on_maintenance(self.ctx.next_trace_number);
             let index = self
                 .ctx
                 .draw_for(fault, node, Topic::Operator, names.len() as u64);

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use synod_adapter::DiskError;
 use synod_adapter::assert::collector;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::Observation;
 use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
 use synod_adapter::time::Span;
@@ -150,6 +151,9 @@ impl DynCluster<'_> {
             .leave(|knob| self.trackers.situations.on_knob_reached(knob));
         if let Some(system) = process.operating_system() {
             for observation in system.take_observations() {
+                if let Observation::WritePosition { request, position } = observation {
+                    self.clients.producers.on_position(request, position);
+                }
                 self.trackers.observe(&mut self.ctx, node, observation);
             }
         }

@@ -6,11 +6,12 @@ use std::fmt::Arguments;
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::internal::feed::{ConsumerOperation, ConsumerRequest, Feed};
 use synod_adapter::time::{Instant, Span};
-use synod_check::internal::CONSUMER_LINE;
+use synod_check::internal::{CONSUMER_LINE, Compaction, Cursor};
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::Topic;
 use synod_scenario::internal::{ConsumerSettings, ConsumerStart};
 
+use super::oldest_search::OldestSearch;
 use crate::world::cluster::DynCluster;
 use crate::world::scheduled_event::ScheduledEvent;
 
@@ -70,8 +71,13 @@ pub(super) struct Consumer {
     messages: u64,
     /// The position at which the consumer resumes.
     pub next: u64,
-    /// The position after the last event of a producer. It is below `next` after other events.
-    pub unchecked_from: u64,
+    /// The point after the last event of a producer. It is below `next` after other events.
+    pub cursor: Cursor,
+    /// Whether the last reply with events may have ended among those of one position.
+    pub may_be_cut: bool,
+    /// The last compaction since the last event.
+    pub compaction: Option<Compaction>,
+    pub search: Option<OldestSearch>,
     pub last_event_at: Instant,
     pub was_compacted: bool,
     /// The number of consecutive replies without events.
@@ -120,7 +126,10 @@ impl Consumer {
             has_events: false,
             messages: 0,
             next,
-            unchecked_from: next,
+            cursor: Cursor::at(next),
+            may_be_cut: false,
+            compaction: None,
+            search: None,
             last_event_at: now,
             was_compacted: false,
             idle_replies: 0,
@@ -170,6 +179,18 @@ impl Consumer {
             .extend(self.connection.map(|it| (it, self.client, request)));
     }
 
+    /// Returns the position that the consumer only tests for a compaction.
+    pub fn probe(&self) -> Option<u64> {
+        self.search?.probe()
+    }
+
+    /// Ends a probe whose position was not reported as compacted. The consumer reads its events later.
+    pub fn end_probe(&mut self, cluster: &mut DynCluster<'_>) {
+        self.search.iter_mut().for_each(OldestSearch::on_not_gone);
+        self.send(cluster, ConsumerOperation::Cancel);
+        self.activity = Activity::Idle(cluster.ctx.now);
+    }
+
     /// Closes the connection. The next one goes to the following replica.
     pub fn disconnect(&mut self, cluster: &mut DynCluster<'_>, cause: &str) {
         self.send(cluster, ConsumerOperation::Cancel);
@@ -195,6 +216,12 @@ impl Consumer {
             *until = now;
         }
         self.check_connection(cluster);
+        // Beyond the end, a stream or a long poll stays silent.
+        if self.probe().is_some()
+            && matches!(self.activity, Activity::Asking(sent) if sent + tick(cluster) <= now)
+        {
+            self.end_probe(cluster);
+        }
         match self.activity {
             Activity::Idle(until) if until <= now => self.ask(cluster),
             Activity::Paused(until) if until <= now => {
@@ -264,7 +291,10 @@ impl Consumer {
         if self.connection.is_none() {
             return;
         }
-        let (now, position) = (cluster.ctx.now, self.next);
+        let (now, position) = (cluster.ctx.now, self.probe().unwrap_or(self.next));
+        if self.may_be_cut {
+            self.cursor = Cursor::at(self.next);
+        }
         self.activity = if self.receipts.is_empty() {
             Activity::Asking(now)
         } else {

@@ -10,13 +10,19 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::internal::feed::Feed;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::notice::Notice;
+use synod_reports::fingerprint::with_note;
+use synod_reports::internal::COMPACTED_UNREAD;
 use synod_scenario::internal::ConsumerSettings;
 
 use super::consumer::{Activity, Consumer, tick, timeout};
+use super::replies::note_milestone;
 use crate::world::clients::checks::ClientChecks;
 use crate::world::clients::client::Purpose;
 use crate::world::cluster::DynCluster;
 use crate::world::scheduled_event::ScheduledEvent;
+
+/// A stalled drain in which one message has arrived this often is blamed on the acks.
+const SUSPECT_DELIVERIES: u32 = 3;
 
 #[derive(Clone)]
 pub(super) struct Drain {
@@ -31,6 +37,8 @@ pub(super) struct Drain {
     served: BTreeMap<(Feed, Node), (u64, Instant)>,
     /// The time of the last dequeue that returned nothing.
     pub queue_empty_at: Instant,
+    /// How often each message of the queue has arrived.
+    pub deliveries: BTreeMap<usize, u32>,
     has_compacted_marker: bool,
 }
 
@@ -50,7 +58,7 @@ impl Drain {
         consumer.feed != Feed::Queue
             && self
                 .markers(consumer.feed)
-                .any(|(position, _)| *position < consumer.unchecked_from)
+                .any(|(position, _)| *position < consumer.cursor.from)
     }
 
     /// Returns whether `consumer` has an open stream at a replica that is known to have the marker.
@@ -76,6 +84,7 @@ pub(in crate::world) fn start(cluster: &mut DynCluster<'_>, within: Span) -> boo
         marked: BTreeMap::new(),
         served: BTreeMap::new(),
         queue_empty_at: now,
+        deliveries: BTreeMap::new(),
         has_compacted_marker: false,
     });
     cluster.ctx.schedule_after(Span(0), ScheduledEvent::Drain);
@@ -129,6 +138,10 @@ pub(in crate::world) fn advance(cluster: &mut DynCluster<'_>, checks: &mut Clien
     let mut unfinished = Vec::from_iter(cluster.clients.producers.histories.keys().copied());
     unfinished.retain(|feed| !advance_feed(&mut drain, cluster, checks, *feed));
     checks.is_drained = unfinished.is_empty();
+    let mut histories = cluster.clients.producers.histories.values();
+    if checks.is_drained && histories.any(|it| it.has_unchecked_compaction()) {
+        note_milestone(cluster, COMPACTED_UNREAD);
+    }
     if now >= drain.end {
         return unfinished
             .into_iter()
@@ -188,9 +201,10 @@ fn advance_feed(
             .max(marked_at);
         if waits_since + timeout(cluster) <= now && !drain.is_owed_marker(consumer) {
             consumer.disconnect(cluster, "the replica has no news");
-            // A compaction may have removed the marker.
-            if std::mem::take(&mut consumer.was_compacted) && drain.markers(feed).next().is_none() {
-                drain.has_compacted_marker = true;
+            // A compaction may have removed the marker, or a stream may have broken within its position.
+            let was_compacted = std::mem::take(&mut consumer.was_compacted);
+            if (was_compacted || consumer.may_be_cut) && drain.markers(feed).next().is_none() {
+                drain.has_compacted_marker |= was_compacted;
                 let event = cluster.ctx.next_trace_number;
                 mark(cluster, checks, feed, event, drain.end);
             }
@@ -229,11 +243,15 @@ fn judge_unfinished(drain: &Drain, cluster: &mut DynCluster<'_>, feed: Feed) {
             .running
             .values()
             .filter(is_silent)
-            .try_for_each(|it| history.check_silence(it.node, it.client, it.unchecked_from))
+            .try_for_each(|it| history.check_silence(it.node, it.client, it.cursor.from))
     };
     if result.is_err() {
         cluster.ctx.notify(&Notice::FeedChecked(feed, &result));
     }
+    let repeats = drain
+        .deliveries
+        .values()
+        .any(|it| *it >= SUSPECT_DELIVERIES);
     let symptom = match (drain.marked.contains_key(&feed), drain.markers(feed).next()) {
         (false, _) => "acknowledges no write",
         (true, None) if drain.has_compacted_marker => {
@@ -242,5 +260,9 @@ fn judge_unfinished(drain: &Drain, cluster: &mut DynCluster<'_>, feed: Feed) {
         (true, None) => "does not deliver a write that it has just acknowledged",
         (true, Some(_)) => "has not delivered everything",
     };
-    cluster.consumers.drain_symptom = Some(format!("the {} {symptom}", feed.name()));
+    let cause = (feed == Feed::Queue && repeats).then(|| {
+        "the same messages keep arriving, so their acks fail or have no effect".to_owned()
+    });
+    cluster.consumers.drain_symptom =
+        Some(with_note(format!("the {} {symptom}", feed.name()), cause));
 }

@@ -4,12 +4,13 @@ use synod_adapter::fact::value_hash;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::internal::feed::{ConsumerOperation, ConsumerReply, Feed, FeedEvent};
 use synod_adapter::time::Span;
-use synod_check::internal::{Change, DeliverySource};
+use synod_check::internal::{Change, Compaction, Cursor, DeliverySource};
 use synod_check::trace::notice::Notice;
 use synod_reports::internal::Family;
 use synod_scenario::choices::PPM_CERTAIN;
 
 use super::consumer::{Activity, Consumer, tick};
+use super::oldest_search::OldestSearch;
 use crate::world::cluster::DynCluster;
 use crate::world::digest::DigestTag;
 
@@ -22,14 +23,38 @@ pub(super) fn handle(
     consumer: &mut Consumer,
     cluster: &mut DynCluster<'_>,
     node: Node,
-    reply: ConsumerReply,
+    mut reply: ConsumerReply,
 ) {
     if reply.in_reply_to != consumer.request || matches!(consumer.activity, Activity::Idle(_)) {
         return;
     }
-    // Only a stream stays open. A queue's reply counts once it has a message, or has ended.
-    if consumer.feed == Feed::Queue && reply.more && reply.events.is_empty() {
+    // The reply to a dequeue or a probe counts once it has content, or has ended.
+    let is_probe = consumer.probe().is_some();
+    let is_pending = reply.more && reply.events.is_empty() && reply.compacted.is_none();
+    if is_pending && (consumer.feed == Feed::Queue || is_probe) {
         return;
+    }
+    if is_probe {
+        consumer.wake_after(cluster, REACTION);
+        return match reply.compacted {
+            Some(oldest) => skip_compacted(consumer, cluster, node, oldest),
+            None => consumer.end_probe(cluster),
+        };
+    }
+    let rules = cluster.config.platform.stream_rules[consumer.feed as usize];
+    if rules.sends_whole_batches && !consumer.has_events {
+        let early = reply
+            .events
+            .iter()
+            .take_while(|it| it.position < consumer.next)
+            .count();
+        reply.events.drain(..early);
+    }
+    if !reply.events.is_empty() {
+        // The end of a watch's connection can look like the end of its reply.
+        consumer.may_be_cut = rules.shares_positions
+            && (reply.more || reply.kind == "error" || consumer.feed == Feed::Watch);
+        consumer.search = None;
     }
     let (now, is_queue) = (cluster.ctx.now, consumer.feed == Feed::Queue);
     let is_ack = matches!(consumer.activity, Activity::Acking(_));
@@ -59,18 +84,7 @@ pub(super) fn handle(
     };
     consumer.wake_after(cluster, REACTION);
     if let Some(oldest) = reply.compacted.filter(|_| !is_queue) {
-        consumer.next = oldest.max(consumer.next.saturating_add(1));
-        (consumer.unchecked_from, consumer.was_compacted) = (consumer.next, true);
-        consumer.log(
-            cluster,
-            format_args!(
-                "is told that its position was compacted, and resumes from position {}",
-                consumer.next
-            ),
-        );
-        note_milestone(cluster, "consumer-compacted");
-        consumer.activity = Activity::Idle(now);
-        return;
+        return skip_compacted(consumer, cluster, node, oldest);
     } else if reply.kind == "error" {
         consumer.disconnect(cluster, "its request has failed");
     } else if abandons {
@@ -88,6 +102,30 @@ pub(super) fn handle(
     consumer.activity = Activity::Idle(now + pause.or(backoff).unwrap_or(Span(0)));
 }
 
+/// Moves on after a reply that calls the requested position compacted, and may name the `oldest` one.
+fn skip_compacted(consumer: &mut Consumer, cluster: &mut DynCluster<'_>, node: Node, oldest: u64) {
+    match &mut consumer.search {
+        search if oldest > consumer.next => *search = None,
+        Some(search) => search.on_gone(),
+        search => *search = Some(OldestSearch::new(consumer.next)),
+    }
+    let oldest = consumer.search.map_or(oldest, |it| it.oldest());
+    let event = cluster.ctx.next_trace_number;
+    consumer.compaction = Some(Compaction {
+        node,
+        event,
+        oldest,
+    });
+    (consumer.next, consumer.cursor) = (oldest, Cursor::at(oldest));
+    consumer.was_compacted = true;
+    consumer.log(
+        cluster,
+        format_args!("is told that its position was compacted, and resumes from position {oldest}"),
+    );
+    note_milestone(cluster, "consumer-compacted");
+    consumer.activity = Activity::Idle(cluster.ctx.now);
+}
+
 fn keep_streaming(consumer: &mut Consumer, cluster: &mut DynCluster<'_>, pause: Option<Span>) {
     match (consumer.activity, pause) {
         (Activity::Paused(_), _) => {}
@@ -99,7 +137,7 @@ fn keep_streaming(consumer: &mut Consumer, cluster: &mut DynCluster<'_>, pause: 
     }
 }
 
-fn note_milestone(cluster: &mut DynCluster<'_>, name: &'static str) {
+pub(super) fn note_milestone(cluster: &mut DynCluster<'_>, name: &'static str) {
     let counts = &mut cluster.trackers.observations.counts;
     let milestones = counts.entry(Family::Milestone).or_default();
     *milestones.entry(name.to_owned()).or_default() += 1;
@@ -158,21 +196,26 @@ fn receive(
         .histories
         .get_mut(&feed)
         .expect("a consumer's feed has a history");
+    if let Some(compaction) = consumer.compaction.take() {
+        history.compact(compaction);
+    }
     let mut is_duplicate = false;
     let mut result = history.receive(&change, source).and_then(|write| {
         if feed == Feed::Queue {
             is_duplicate = !abandons && history.accept(write);
+            if let Some(drain) = &mut cluster.consumers.drain {
+                *drain.deliveries.entry(write).or_default() += 1;
+            }
             consumer.receipts.push_back(event.receipt);
             return Ok(());
         }
-        let from = std::mem::replace(&mut consumer.unchecked_from, position.saturating_add(1));
-        history.place(write, from, position, source)
+        history.place(write, &mut consumer.cursor, position, source)
     });
     if let Some(drain) = &mut cluster.consumers.drain
         && history.began_since(&change, drain.first_event)
     {
         drain.on_marker(feed, consumer.node, position, cluster.ctx.now);
-        result = result.and_then(|()| history.check_real_time());
+        result = result.and_then(|()| history.check_whole_stream());
     }
     if is_duplicate {
         note_milestone(cluster, "duplicate-delivery");

@@ -52,6 +52,7 @@ impl Trackers {
             }
             Observation::Exchange(_)
             | Observation::NoEvents(_)
+            | Observation::WritePosition { .. }
             | Observation::LockReply(_)
             | Observation::CommandEnded(..) => {}
         }

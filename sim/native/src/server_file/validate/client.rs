@@ -105,7 +105,7 @@ impl Validator<'_> {
     }
 
     fn check_feeds(&mut self) {
-        use OperationName::{Ack, Dequeue, Enqueue, Fetch, Produce};
+        use OperationName::{Ack, Dequeue, Enqueue, Fetch, Produce, Watch};
         let client = &self.file.client;
         let (is_http, place) = (
             *client.protocol == WireProtocol::Http,
@@ -123,6 +123,15 @@ impl Validator<'_> {
                     "add that operation to [client]",
                 );
             }
+        }
+        let feeds = &self.file.feeds;
+        for (feed, guarantees, read) in [("watch", feeds.watch, Watch), ("log", feeds.log, Fetch)] {
+            self.require(
+                guarantees.is_none() || client.has(read),
+                place.clone(),
+                &format!("`feeds.{feed}` is set, but the clients have no {feed}"),
+                "add its operations to [client], or remove that table",
+            );
         }
         let is_plain = client.model.is_none() && *client.protocol != WireProtocol::Maelstrom;
         self.require(
@@ -158,6 +167,14 @@ impl Validator<'_> {
     fn check_consumer(&mut self, name: &str, rules: &ConsumerRules, known: &[&str]) {
         let used = self.check_request(&rules.request, rules.body.as_ref(), known);
         self.check_arguments(name, &rules.request, &used, &known[..known.len().min(1)]);
+        if let Some(pattern) = &rules.deleted {
+            self.require(
+                name == "watch",
+                pattern.place(),
+                &format!("`deleted` does not apply to `{name}`"),
+                "remove it",
+            );
+        }
         for (key, pointer, applies) in [
             ("position", &rules.position, name != "dequeue"),
             ("key", &rules.key, name == "watch"),
@@ -330,6 +347,16 @@ impl Validator<'_> {
                     &help,
                 );
             }
+        }
+        if let Some(pointer) = &rules.position {
+            let is_watched = matches!(name, "put" | "delete") && self.file.client.watch.is_some();
+            self.require(
+                name == "produce" || is_watched,
+                pointer.place(),
+                &format!("`position` does not apply to `{name}`"),
+                "only `produce` has it, and `put` and `delete` if there is a `watch`",
+            );
+            self.check_pointer(pointer);
         }
         if let Some(pointer) = &rules.value {
             self.require(
