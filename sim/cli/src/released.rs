@@ -77,7 +77,9 @@ modules! {
         mod units => crate::units::{duration, percent, workers};
         mod which {
             use crate::released::failing_run::{FailingRun as Failing};
-            use crate::run_selector::{RunSelector as Which, ambiguous_scenario_message as several};
+            use crate::run_selector::{
+                RunSelector as Which, ambiguous_scenario_message as several, flags_for as options_of,
+            };
         }
     }
 }
