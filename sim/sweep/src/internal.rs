@@ -16,8 +16,10 @@ use std::path::Path;
 use synod_check::internal::details_of;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::internal::FailureDetails;
+use synod_reports::internal::command::replay_beside_report;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
+use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 
 pub use crate::__internal_released_methods as released_methods;
@@ -61,10 +63,30 @@ pub fn report_html(report: &JobReport, trace: &TypedTrace, command: &str) -> Opt
         reproduce: Some(command.to_owned()),
         ..report.page.clone()?
     };
-    Some(match &trace.failure {
-        Some(failure) => synod_reports::internal::html(&page, &details_of(failure)),
-        None => html(&page),
-    })
+    Some(render(&page, trace))
+}
+
+/// Renders the report beside the reproducer `file` of a failure. Its run is a repetition, which a
+/// nondeterministic engine may pass.
+pub(crate) fn failure_html(report: &JobReport, trace: &TypedTrace, file: &str) -> Option<String> {
+    let mut page = report.page.clone()?;
+    page.reproduce = Some(replay_beside_report(file));
+    if !page.failed {
+        page.message = Some(format!(
+            "this run failed in the sweep, but the repetition on this page had the verdict `{}`",
+            page.verdict
+        ));
+        page.verdict = Verdict::Nondeterministic.name().into();
+        (page.failed, page.violation) = (true, Some(page.end));
+    }
+    Some(render(&page, trace))
+}
+
+fn render(page: &Page, trace: &TypedTrace) -> String {
+    match &trace.failure {
+        Some(failure) => synod_reports::internal::html(page, &details_of(failure)),
+        None => html(page),
+    }
 }
 
 /// Returns the details of a failure in the result `folder`. The folder of an earlier release has only its message.

@@ -35,7 +35,9 @@ pub fn typed_trace(report: &JobReport) -> TypedTrace {
 /// Returns the inputs of the run that a reproducer of `record` describes.
 pub(crate) fn spec_of_reproducer(text: &str, record: &RunRecord) -> Option<RunSpec> {
     let scenario = parse("reproducer", text, &[], &names()).ok()?;
-    let plan = loaded_plan(&scenario, record.scenario.clone(), record.seed).ok()?;
+    // Shrinking may have changed the seed.
+    let seed = scenario.repro.as_ref().map_or(record.seed, |it| it.seed);
+    let plan = loaded_plan(&scenario, record.scenario.clone(), seed).ok()?;
     Some(run_spec(&Settings::default(), plan).0)
 }
 

@@ -19,7 +19,7 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::internal::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
 use synod_reports::fingerprint::fingerprint_of_run;
-use synod_reports::internal::command::{self, replay_beside_report};
+use synod_reports::internal::command;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{
@@ -34,7 +34,7 @@ use crate::atomic_file::write_atomically;
 use crate::build;
 use crate::internal::job::JobReport;
 use crate::internal::source::Selection;
-use crate::internal::{DETAILS_FILE, report_html};
+use crate::internal::{DETAILS_FILE, failure_html};
 use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::OutputGuard;
 use crate::seeds::{Seeds, Shard};
@@ -479,7 +479,7 @@ impl ResultFolder {
         if let Some(history) = &report.history {
             write_atomically(&place.join("history.jsonl"), history)?;
         }
-        if let Some(page) = report_html(report, trace, &replay_beside_report(REPRO_FILE)) {
+        if let Some(page) = failure_html(report, trace, REPRO_FILE) {
             write_atomically(&place.join(HTML_REPORT_FILE), page)?;
         }
         if !report.tale.is_empty() {

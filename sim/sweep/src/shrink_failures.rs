@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::{fs, io};
 
-use synod_reports::internal::command::replay_beside_report;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::tally::failure_of;
@@ -15,7 +14,7 @@ use synod_reports::tally::failure_of;
 use crate::atomic_file::write_atomically;
 use crate::internal::job::JobReport;
 use crate::internal::shrink_job::ShrinkResult;
-use crate::internal::{PARTLY_SHRUNK_FILE, report_html};
+use crate::internal::{PARTLY_SHRUNK_FILE, failure_html};
 use crate::invocation::Invocation;
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::result_folder::{
@@ -140,7 +139,7 @@ pub fn shrink_failures_with_progress(
         let report = done.report;
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");
-        let page = report_html(&report, &done.trace, &replay_beside_report(SHRUNK_FILE));
+        let page = failure_html(&report, &done.trace, SHRUNK_FILE);
         let (failure, smaller) = (&failures[number], outcome_of(report));
         let file = smaller.as_ref().ok().map(|it| &it.file);
         for (name, content) in [(SHRUNK_FILE, file), (SHRUNK_REPORT_FILE, page.as_ref())] {

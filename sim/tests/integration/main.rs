@@ -10,6 +10,7 @@ mod disk_model;
 mod disk_vs_folder;
 mod explain;
 mod external;
+mod failure_folders;
 mod feeds;
 mod fuzz_histories;
 mod fuzz_scenarios;

@@ -295,8 +295,10 @@ fn page_of_reproducer(
 ) -> Option<Page> {
     let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
     spec.record = Recording::Everything;
-    let mut details = RunDetails::default();
-    let outcome = source.run_plan(&spec, &mut details);
+    let (decided, details) = decide_in_detail(&spec, Rerun::Skip, &mut |spec, details| {
+        source.run_plan(spec, details)
+    });
+    let outcome = decided.outcome;
     let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
     let (involved, history) = (details.trace.involved(record), outcome.history.as_deref());
     trace.failure = details.trace.failure;
