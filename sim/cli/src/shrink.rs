@@ -16,6 +16,7 @@ use synod_sweep::internal::shrink::search::{Shrunk, shrink};
 use synod_sweep::internal::shrink_job::{event_budget, trial_runner_for};
 use synod_sweep::outputs::OutputGuard;
 
+use crate::failure_summary::scenario_of;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, CommandError, own_command, print, print_stderr, shell_quote};
@@ -111,7 +112,9 @@ fn try_run(
     };
     let bar = terminal::progress(global, None);
     let budget = event_budget(arguments.budget, USUAL_BUDGET, &spec.subject);
-    let case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
+    let mut case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
+    let scenario = scenario_of(&arguments.which.target, &plan.scenario);
+    case.scribe.keep_purpose(scenario.as_ref().map(Into::into));
     write_file(&out, &case.scribe.minimal_file(&plan).text())
         .map_err(CommandError::unwritten(&out))?;
     interrupt::allow_exit(&format!("The best result so far is in {}", out.display()));

@@ -91,7 +91,8 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
         .shrunk
         .as_ref()
         .and_then(|text| text.parse::<toml::Table>().ok());
-    files.needs = table.and_then(|table| Some(table.get("why")?.as_str()?.to_owned()));
+    files.needs =
+        table.and_then(|table| Some(table.get("why")?.as_str()?.lines().next()?.to_owned()));
     let smallest = relative(SHRUNK_FILE).or_else(|| relative(REPRO_FILE));
     let run = smallest.map_or_else(
         || again.run(failure),

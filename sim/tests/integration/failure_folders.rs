@@ -76,3 +76,24 @@ fn a_failure_that_does_not_recur_has_no_passing_page() {
     );
     assert!(read(&failure_in(temp.path()), "report.html").contains("seed 0: nondeterministic"));
 }
+
+#[test]
+fn reproducers_keep_the_title_and_the_why() {
+    let temp = folder();
+    let text = "format = 1\ntitle = 'My title'\nwhy = 'My reason'\nworkload.operations = 0\n\
+                step = [{ expect = { halted = 'r1', within = '10ms' } }]";
+    // The built-in library has a `smoke/healthy-3`.
+    fs::write(temp.path().join("healthy-3.toml"), text).unwrap();
+    run(temp.path(), "sweep healthy-3.toml --seeds 0..1 --out o");
+    let failure = failure_in(temp.path());
+    run(&failure, "shrink repro.toml --out small.toml");
+    for file in ["repro.toml", "shrunk.toml", "small.toml"] {
+        let shown = run(&failure, &format!("replay {file}")).stdout;
+        let shown = Vec::from_iter(shown.split_whitespace()).join(" ");
+        assert!(
+            shown.contains("My title") && shown.contains("My reason"),
+            "{shown}"
+        );
+        assert!(!shown.contains("edited"), "{shown}");
+    }
+}

@@ -9,7 +9,7 @@ const TEXT_WIDTH: usize = 88;
 
 /// Returns the scenario called `name` that the command-line argument `target` selects.
 ///
-/// The `title` and `why` of a reproducer are generated and say nothing about its purpose, so the
+/// The `title` and `why` of a shrunk reproducer describe its failure, so the
 /// scenario from which it was made is preferred if that is in the standard library.
 pub(crate) fn scenario_of(target: &str, name: &str) -> Option<Scenario> {
     let mut selected = resolve(target, &[], &names()).ok()?.into_iter();
@@ -25,7 +25,9 @@ pub(crate) fn scenario_of(target: &str, name: &str) -> Option<Scenario> {
 /// Returns the scenario called `name` from the standard library.
 pub(super) fn in_library(name: &str) -> Option<Scenario> {
     let library = Library::standard(&names()).ok()?;
-    library.all(name, &[]).ok()?.into_iter().next()
+    // A user's file may share its name with one in a folder of the library.
+    let is_same = |it: &Scenario| it.name.contains('/') == name.contains('/');
+    library.all(name, &[]).ok()?.into_iter().find(is_same)
 }
 
 /// Formats the scenario's `title` and `why` as labelled lines of the summary's header.

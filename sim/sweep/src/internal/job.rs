@@ -242,7 +242,14 @@ pub(crate) fn execute_for(
             let shrunk = target_failure(&report.line.record, &details.trace)
                 .ok_or_else(|| "the failure did not recur".to_owned())
                 .and_then(|goal| {
-                    shrink_and_save(&spec, &metadata(), goal, budget, progress.as_deref())
+                    shrink_and_save(
+                        &spec,
+                        &metadata(),
+                        goal,
+                        budget,
+                        source.purpose(&spec.plan),
+                        progress.as_deref(),
+                    )
                 });
             let file = shrunk.as_ref().ok().map(|it| &it.file);
             report.page = file.and_then(|file| {

@@ -1,5 +1,6 @@
 //! Resolves a sweep's scenario arguments, and implements [`PlanSource`] for the loaded scenarios.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use synod_adapter::catalog::{self, default_subject};
@@ -23,7 +24,7 @@ use synod_scenario::units::Diagnostic;
 use crate::injectable_bugs::bugs;
 use crate::internal::applicability::{is_built_in, why_inapplicable};
 use crate::internal::released_methods;
-use crate::internal::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
+use crate::internal::source::{LoadedPlan, PlanSource, Purpose, ReproMetadata, Selection};
 use crate::invocation::Invocation;
 use crate::settings::{CheckScope, Settings, Target};
 
@@ -41,6 +42,8 @@ struct ScenarioSource {
     on_demand: Option<OnDemandSuite>,
     /// The path and content of the most recently used reproducer.
     repro: Option<(String, Scenario)>,
+    /// By the scenario name of each loaded plan.
+    purposes: BTreeMap<String, Purpose>,
     settings: Settings,
 }
 
@@ -246,11 +249,21 @@ impl PlanSource for ScenarioSource {
             (Target::Mix(seed) | Target::Scenario(_, seed), _) => *seed,
             (Target::Repro(path), None) => return Err(format!("{path} is not a reproducer")),
         };
-        loaded_plan(scenario, name, seed)
+        let (loaded, purpose) = (loaded_plan(scenario, name.clone(), seed), scenario.into());
+        self.purposes.insert(name, purpose);
+        loaded
+    }
+
+    fn purpose(&self, plan: &Plan) -> Option<Purpose> {
+        self.purposes.get(&plan.scenario).cloned()
     }
 
     fn write_reproducer(&self, plan: &Plan, origin: &ReproMetadata) -> String {
-        reproducer::to_toml(plan, &repro_section(plan, origin))
+        let repro = repro_section(plan, origin);
+        match self.purpose(plan) {
+            Some(Purpose { title, why }) => reproducer::to_toml_titled(plan, &repro, &title, &why),
+            None => reproducer::to_toml(plan, &repro),
+        }
     }
 
     fn run_plan(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {

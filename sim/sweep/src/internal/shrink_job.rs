@@ -13,7 +13,7 @@ use crate::internal::scenario_source::repro_section;
 use crate::internal::shrink::repro_file::ReproWriter;
 use crate::internal::shrink::search::{Shrunk, shrink};
 use crate::internal::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
-use crate::internal::source::ReproMetadata;
+use crate::internal::source::{Purpose, ReproMetadata};
 
 /// The result of a shrink job.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -77,7 +77,7 @@ pub fn shrink_run(
     goal: TargetFailure,
     budget: u64,
 ) -> Result<ShrinkResult, String> {
-    shrink_and_save(spec, origin, goal, budget, None)
+    shrink_and_save(spec, origin, goal, budget, None, None)
 }
 
 /// As [`shrink_run`], and writes each improvement to the file `progress`.
@@ -86,13 +86,15 @@ pub(crate) fn shrink_and_save(
     origin: &ReproMetadata,
     goal: TargetFailure,
     budget: u64,
+    purpose: Option<Purpose>,
     progress: Option<&Path>,
 ) -> Result<ShrinkResult, String> {
     let mut save = |best: &Plan, case: &TrialRunner<'_>| {
         // An error shows when the final file is written.
         let _ = progress.map(|path| write_atomically(path, case.scribe.minimal_file(best).text()));
     };
-    let case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
+    let mut case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
+    case.scribe.keep_purpose(purpose);
     let Shrunk {
         file,
         decisions,

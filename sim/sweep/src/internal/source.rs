@@ -20,6 +20,7 @@ use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::internal::conditions;
 use synod_scenario::internal::fault::{Fault, ProtocolStep, ReplicaTarget, TriggerEvent};
 use synod_scenario::internal::kinds;
+use synod_scenario::internal::model::Scenario;
 use synod_scenario::internal::plan::{Distribution, Network, Plan, Verb};
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
 
@@ -48,6 +49,22 @@ pub struct ReproMetadata {
     /// Whether the plan was edited after the digest was recorded.
     #[serde(default)]
     pub edited: bool,
+}
+
+/// The `title` and `why` of a scenario, which its reproducers keep.
+#[derive(Clone, Debug)]
+pub struct Purpose {
+    pub(crate) title: String,
+    pub(crate) why: String,
+}
+
+impl From<&Scenario> for Purpose {
+    fn from(scenario: &Scenario) -> Self {
+        Self {
+            title: scenario.title.clone(),
+            why: scenario.why.clone(),
+        }
+    }
 }
 
 /// A plan, with the run options from its scenario file.

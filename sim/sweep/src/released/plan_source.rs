@@ -15,7 +15,7 @@ use crate::settings::{CheckScope, Target};
 use crate::source::ReproMetadata;
 
 mod open {
-    pub use crate::internal::source::LoadedPlan;
+    pub use crate::internal::source::{LoadedPlan, Purpose};
     pub use synod_core::internal::run::RunSpec;
     pub use synod_scenario::internal::plan::Plan;
 }
@@ -80,6 +80,12 @@ pub trait PlanSource {
     /// Returns whether `target` draws its settings, which then count towards the sweep's coverage.
     fn is_adaptive(&mut self, _target: &Target) -> bool {
         false
+    }
+
+    /// Returns the purpose of the scenario of a `plan` that this source has loaded.
+    #[doc(hidden)]
+    fn purpose(&self, _plan: &open::Plan) -> Option<open::Purpose> {
+        None
     }
 
     /// The open counterpart of [`plan`](Self::plan).

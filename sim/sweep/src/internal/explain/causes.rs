@@ -4,11 +4,11 @@
 //! the original random decisions and then, if that passes, with new ones.
 
 use serde::Serialize;
-use synod_adapter::ids::Node;
 use synod_reports::record::RunRecord;
 use synod_scenario::internal::plan::Plan;
 
 use crate::internal::explain::checkpoints::{RERUNS, branched, first_branch_point};
+use crate::internal::shrink::edits::fully_healed;
 use crate::internal::shrink::repro_file::ReproFile;
 use crate::internal::shrink::trial_runner::TrialRunner;
 
@@ -75,8 +75,7 @@ pub fn test_entries(
         })
         .collect();
     if let Some(left_out) = case.unhealed_replicas(plan, record) {
-        let mut whole = plan.clone();
-        whole.heal.core = (0..plan.cluster.replicas).map(Node).collect();
+        let whole = fully_healed(plan);
         causes.push(EntryEffect::new(format!("heal: {left_out}"), Some(whole)));
     }
     let plans: Vec<Plan> = causes

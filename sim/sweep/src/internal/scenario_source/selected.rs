@@ -243,6 +243,7 @@ impl SelectedScenarios {
             on_demand,
             scenarios: self,
             repro: None,
+            purposes: BTreeMap::new(),
             settings: settings.clone(),
         }))
     }

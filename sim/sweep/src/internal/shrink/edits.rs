@@ -147,6 +147,13 @@ pub fn healed_at(plan: &Plan, at: Instant) -> Plan {
     left
 }
 
+/// Returns `plan` with a heal that leaves no replica faulty.
+pub(crate) fn fully_healed(plan: &Plan) -> Plan {
+    let mut healed = plan.clone();
+    healed.heal.core = (0..plan.cluster.replicas).map(Node).collect();
+    healed
+}
+
 /// The smallest saving of time that is worth a run.
 const MIN_TIME_SAVED: Span = Span::from_millis(100);
 

@@ -8,18 +8,23 @@ use std::ops::Range;
 
 use synod_core::known_names::names;
 use synod_reports::record::RunRecord;
+use synod_scenario::embedded;
 use synod_scenario::internal::form::Repro;
+use synod_scenario::internal::library::split_cell;
 use synod_scenario::internal::load::parse;
 use synod_scenario::internal::plan::Plan;
 use synod_scenario::internal::plan::draw::draw;
 use synod_scenario::internal::plan::reproducer::{to_toml, to_toml_titled};
 use synod_scenario::names::{NameCategory, Names};
 
+use crate::internal::source::Purpose;
+
 /// Converts between plans and minimal reproducer files.
 #[derive(Clone)]
 pub struct ReproWriter {
     names: Names,
     repro: Repro,
+    purpose: Option<Purpose>,
 }
 
 /// The TOML section and key of a setting.
@@ -180,7 +185,14 @@ impl ReproWriter {
         Self {
             names: names(),
             repro,
+            purpose: None,
         }
+    }
+
+    /// Makes [`Self::titled`] quote `purpose`, unless a replay finds it in the built-in library.
+    pub fn keep_purpose(&mut self, purpose: Option<Purpose>) {
+        let file = split_cell(&self.repro.scenario).0;
+        self.purpose = purpose.filter(|_| embedded::files().iter().all(|it| it.0 != file));
     }
 
     /// Records the failed check and the digest of `record` in the `[repro]` section.
@@ -194,6 +206,10 @@ impl ReproWriter {
     /// Returns `brief` with the given `title` and `why`, and the complete `[repro]` section.
     #[must_use]
     pub fn titled(&self, brief: &ReproFile, plan: &Plan, title: &str, why: &str) -> ReproFile {
+        let why = &match &self.purpose {
+            Some(own) => format!("{why}\nIts scenario is \"{}\": {}", own.title, own.why),
+            None => why.to_owned(),
+        };
         let mut titled = brief.clone();
         titled.head = ReproFile::of(&to_toml_titled(plan, &self.repro, title, why)).head;
         titled

@@ -75,7 +75,8 @@ pub fn shrink(
         plan,
         &best,
         &case.goal.check,
-        case.unhealed_replicas(&best, &record),
+        case.unhealed_replicas(&best, &record)
+            .filter(|_| !case.trial(&edits::fully_healed(&best)).meets(&case.goal)),
     );
     let scribe = case.scribe.with_outcome(&record);
     let file = scribe
