@@ -148,7 +148,7 @@ fn shown(text: &str) -> String {
 fn ended(record: &RunRecord) -> String {
     let verdict = record.verdict.name();
     match &record.check {
-        Some(check) => format!("{verdict} ({check})"),
+        Some(check) => format!("{verdict} ({})", CHECKS.shown(check)),
         None => verdict.to_owned(),
     }
 }

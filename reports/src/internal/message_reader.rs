@@ -4,6 +4,7 @@
 //! It knows the released wordings, and gains no rule for a new field.
 
 use super::FailureDetails;
+use crate::aliases::CHECKS;
 use crate::fingerprint::{BEYOND_CONTRACT, NOTE, split_site, untagged, without_fork};
 use crate::markers::violated_assertion;
 
@@ -30,7 +31,7 @@ impl FailureDetails {
 
 /// Reads `... (CHECK): ...`.
 fn inner_check(message: &str) -> Option<&str> {
-    Some(message.split_once("): ")?.0.rsplit_once('(')?.1)
+    Some(CHECKS.stored(message.split_once("): ")?.0.rsplit_once('(')?.1))
 }
 
 /// Reads `line 7: EXPECTATION; ...`. A `;` in a quoted value does not count.

@@ -173,7 +173,7 @@ impl FailureReason {
     fn identity(&self) -> String {
         match &*self.0 {
             Content::Typed { kind, values, .. } => match released_template(kind) {
-                Some(template) => fill(template, values, Self::identity),
+                Some(template) => fill(template, values, identity_of),
                 None => {
                     let causes = values.iter().filter_map(|(_, value)| value.cause());
                     causes.fold((*kind).to_owned(), |all, it| all + ": " + &it.identity())
@@ -195,7 +195,7 @@ impl fmt::Display for FailureReason {
                 hint,
                 ..
             } => {
-                let sentence = fill(template, values, Self::to_string);
+                let sentence = fill(template, values, Value::to_string);
                 hint.iter().fold(sentence, |text, hint| text + "\n" + hint)
             }
             Content::Text(text) => text.clone(),
@@ -207,12 +207,21 @@ impl fmt::Display for FailureReason {
 
 type Render = fn(&FailureReason) -> String;
 
-/// Replaces each `{name}` or `{name*}` in `template` with its value. `render` formats the causes.
-fn fill(template: &str, values: &[(&str, Value)], render: Render) -> String {
+/// Returns what `value` adds to a fingerprint. A renamed check keeps its stored name there.
+fn identity_of(value: &Value) -> String {
+    match value {
+        Value::Cause(cause) => cause.identity(),
+        Value::Check(name) => name.clone(),
+        _ => value.to_string(),
+    }
+}
+
+/// Replaces each `{name}` or `{name*}` in `template` with its value, which `render` formats.
+fn fill(template: &str, values: &[(&str, Value)], render: fn(&Value) -> String) -> String {
     let piece = |(index, piece): (usize, &str)| {
         let is_placeholder = |name: &str| index % 2 == 1 && name == piece.trim_end_matches('*');
         match values.iter().find(|(name, _)| is_placeholder(name)) {
-            Some((_, value)) => value.cause().map_or_else(|| value.to_string(), render),
+            Some((_, value)) => render(value),
             None => piece.to_owned(),
         }
     };

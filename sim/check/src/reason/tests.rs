@@ -53,3 +53,15 @@ fn involved_includes_the_causes() {
     assert_eq!((involved.slots, involved.ballots), (vec![4], vec![(2, 1)]));
     assert_eq!(involved.key.as_deref(), Some("a b"));
 }
+
+#[test]
+fn a_renamed_check_is_shown_by_its_new_name_and_hashed_by_its_old_one() {
+    let values = vec![
+        ("check", Value::Check("ghost".into())),
+        ("cause", Value::Cause(FailureReason::text("boom"))),
+    ];
+    let reason = FailureReason::new("wrong_before_audit", "({check}): {cause}", values);
+    assert_eq!(reason.to_string(), "(reference-model): boom");
+    let released = "the history was wrong before the audit began (ghost): boom";
+    assert_eq!(fingerprint_of(&reason), fingerprint("agreement", released));
+}

@@ -2,6 +2,8 @@
 
 use std::fmt::{self, Formatter};
 
+use synod_reports::aliases::CHECKS;
+
 /// Declares [`Value`], and for each variant an alias by which `reasons!` finds its type.
 macro_rules! values {
     ($($(#[$doc:meta])* $role:ident($type:ty),)+) => {
@@ -67,9 +69,8 @@ impl fmt::Display for Value {
             Self::Ballot(ballot) => ballot.fmt(f),
             Self::Client(client) => client.fmt(f),
             Self::Key(key) => String::from_utf8_lossy(key).fmt(f),
-            Self::Context(text) | Self::Detail(text) | Self::Check(text) | Self::Fork(text) => {
-                text.fmt(f)
-            }
+            Self::Check(name) => CHECKS.shown(name).fmt(f),
+            Self::Context(text) | Self::Detail(text) | Self::Fork(text) => text.fmt(f),
             Self::Event((text, number)) => write!(f, "{text} (#{number})"),
             Self::Cause(cause) => cause.fmt(f),
         }
