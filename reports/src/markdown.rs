@@ -113,7 +113,7 @@ fn totals(summary: &Summary, verdict: &SweepVerdict) -> String {
     let has_bound = verdict.status() == Status::Passed && summary.residual_risk < 1.0;
     let percent = rounded(summary.residual_risk * 100.0);
     let bound = has_bound
-        .then(|| format!("The failure rate per seed is below {percent} % (95 % confidence). "));
+        .then(|| format!("The failure rate per run is below {percent} % (95 % confidence). "));
     format!(
         "{}{} made comparisons. The sweep simulated {} in {} of CPU time.\n",
         bound.unwrap_or_default(),

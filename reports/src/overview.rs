@@ -145,7 +145,7 @@ fn meaning(summary: &Summary, verdict: &SweepVerdict) -> String {
         }
         None if summary.residual_risk < 1.0 => {
             return format!(
-                "With 95 % confidence, fewer than {} % of such seeds fail the checks that ran.",
+                "With 95 % confidence, fewer than {} % of such runs fail the checks that ran.",
                 rounded(summary.residual_risk * 100.0)
             );
         }

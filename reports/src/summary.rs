@@ -200,7 +200,7 @@ impl CheckActivity {
 pub struct FailureRateBound {
     /// The number of runs that reached a verdict.
     pub runs: u64,
-    /// The upper 95 % confidence bound on the failure rate per seed.
+    /// The upper 95 % confidence bound on the failure rate per run.
     pub residual_risk: f64,
 }
 
@@ -338,7 +338,7 @@ pub struct Summary {
     pub peak_rss_bytes: Option<u64>,
     /// The largest accounted memory of any run, in bytes.
     pub accounted_bytes_max: u64,
-    /// The upper 95 % confidence bound on the failure rate per seed.
+    /// The upper 95 % confidence bound on the failure rate per run.
     pub residual_risk: f64,
     /// The bound on the failure rate for each scenario and strategy that had no failure.
     #[serde(default)]

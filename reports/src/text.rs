@@ -75,7 +75,7 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
     ));
     if verdict.status() == Status::Passed && summary.residual_risk < 1.0 {
         lines.push(format!(
-            "  failure rate per seed: below {} % (95 % confidence)",
+            "  failure rate per run: below {} % (95 % confidence)",
             rounded(summary.residual_risk * 100.0)
         ));
     }
@@ -447,7 +447,7 @@ pub(crate) mod tests {
   never delivered (to a replica in this role): prepare (leader)
 ";
         assert_eq!(totals(&summary), expected);
-        let risk = "failure rate per seed";
+        let risk = "failure rate per run";
         assert!(!verdict(&summary, "x").contains(risk), "a run failed");
         summary.failures.clear();
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
