@@ -1,9 +1,10 @@
 //! Prints the scenario warnings of a command that runs scenarios.
 
+use synod_sweep::internal::local_suite;
 use synod_sweep::internal::scenario_source::{SelectedScenarios, SourceError};
 use synod_sweep::settings::Settings;
 
-use crate::terminal::{own_command, warn};
+use crate::terminal::{note, own_command, warn};
 
 /// One `--set` can cause a warning in every scenario of the library.
 const SHOWN_MAX: usize = 10;
@@ -11,6 +12,11 @@ const SHOWN_MAX: usize = 10;
 /// Loads the scenarios that `settings` select, and prints their warnings.
 pub(super) fn load_and_warn(settings: &Settings) -> Result<SelectedScenarios, SourceError> {
     let scenarios = SelectedScenarios::load(settings)?;
+    if let Some(folder) = local_suite(settings) {
+        note(&format!(
+            "the scenarios in {folder} run in place of the built-in suite"
+        ));
+    }
     print_warnings(&scenarios.warnings());
     Ok(scenarios)
 }

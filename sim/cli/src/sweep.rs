@@ -24,9 +24,9 @@ use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
-use synod_sweep::internal::Invocation;
 use synod_sweep::internal::scenario_source::SelectedScenarios;
 use synod_sweep::internal::shrink_job::event_budget;
+use synod_sweep::internal::{Invocation, title_of};
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -67,7 +67,7 @@ Examples:
 
 With scenario arguments, every seed runs in every scenario. Without them, each seed picks one \
 scenario by weight from the default suite, which is the whole library except negative/ and \
-regressions/. With --exec it is short/, and with --server servers/. The library is ./scenarios if that folder exists, and otherwise built in.
+regressions/. With --exec it is short/, and with --server servers/. The library is ./scenarios if that folder exists, and otherwise built in. Built-in names work in both cases.
 
 Results go to target/synod/<run-id>/, and target/synod/latest links to the newest folder. Failures \
 with the same fingerprint (check, normalised message and panic site) are reported once, with a \
@@ -442,15 +442,15 @@ fn sweep(
     if has_dated_seeds && arguments.resume.is_none() && !global.quiet {
         print_stderr(&format!(
             "{}; the seed range is derived from today's date in UTC",
-            info.title()
+            title_of(&path, &info)
         ));
     }
     tracing::info!(target: LOG_TARGET,
-        "{}: {size} runs on {} workers, results in {}",
-        info.title(),
-        arguments.work.jobs(),
-        path.display()
-    );
+            "{}: {size} runs on {} workers, results in {}",
+    title_of(&path, &info),
+            arguments.work.jobs(),
+            path.display()
+        );
     let conduct = ExecutionOptions {
         jobs: arguments.work.jobs(),
         time,
@@ -619,7 +619,8 @@ fn show(
         Format::Json => print(&summary.to_json_with(verdict)),
         Format::Jsonl => {}
         Format::Human => {
-            print_verdict(summary, verdict, &info.title(), global);
+            let title = path.map_or_else(|| info.title(), |path| title_of(path, info));
+            print_verdict(summary, verdict, &title, global);
             if let Some(path) = path {
                 print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));

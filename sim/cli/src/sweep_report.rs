@@ -9,6 +9,7 @@ use synod_reports::overview::{Overview, RunSeries};
 use synod_reports::summary::Summary;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::atomic_file::write_atomically;
+use synod_sweep::internal::title_of;
 use synod_sweep::overview::{read_series, write_page};
 use synod_sweep::result_folder::{JUNIT_FILE, RunInfo};
 
@@ -47,7 +48,7 @@ impl<'a> SweepReport<'a> {
         });
         Self {
             verdict,
-            title: info.title(),
+            title: title_of(folder, info),
             part: info
                 .shard
                 .map_or(SweepPart::Whole, |it| SweepPart::Shard(it.index, it.of)),

@@ -10,6 +10,7 @@ use synod_reports::summary::{Failure, ResourceUsage};
 use synod_reports::tally::Tally;
 use synod_reports::triage::{Issue, SweepDescription};
 use synod_sweep::internal::stored_details;
+use synod_sweep::internal::title_of;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{
     self, SHRUNK_FILE, failure_folder, read_info, stored_fingerprint,
@@ -104,7 +105,7 @@ pub(crate) fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
         info.version, info.commit, info.build
     );
     let sweep = SweepDescription {
-        title: &info.title(),
+        title: &title_of(folder, &info),
         runs: summary.runs,
         build: &build,
         options: &flags_for(&info.settings),

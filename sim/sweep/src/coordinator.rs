@@ -28,6 +28,7 @@ use crate::result_folder::{ResultFolder, RunInfo};
 use crate::results::IndexedResult;
 use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
+use crate::sweep_origin::title_of;
 
 /// The time after Ctrl-C in which failures are still recorded. `--resume` records the others.
 const RERUN_GRACE: Duration = Duration::from_secs(2);
@@ -222,7 +223,7 @@ pub fn sweep(
     if read_all
         && unwritten.is_none()
         && let Some(folder) = folder
-        && let Err(error) = folder.finish(&summary, &info.title())
+        && let Err(error) = folder.finish(&summary, &title_of(folder.path(), info))
     {
         unwritten.get_or_insert_with(|| format!("{}: {error}", folder.path().display()));
     }

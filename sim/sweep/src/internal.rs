@@ -28,8 +28,10 @@ pub use crate::internal::shrink::search_threads::SearchThreads;
 pub use crate::internal::shrink::trial::target_failure;
 pub use crate::invocation::Invocation;
 pub use crate::page::witnesses::witnesses;
-use crate::result_folder::{REPRO_FILE, RUN_INFO_FILE, failure_folder, read_field};
+use crate::result_folder::{REPRO_FILE, failure_folder, read_field};
 pub use crate::shrunk_cause::{duplicates, fault_of_audit};
+use crate::sweep_origin::SweepOrigin;
+pub use crate::sweep_origin::{local_suite, title_of};
 
 /// The file beside a reproducer that has the best result so far, while a sweep shrinks it.
 pub const PARTLY_SHRUNK_FILE: &str = "partly-shrunk.toml";
@@ -41,7 +43,7 @@ pub const DETAILS_FILE: &str = "failure.json";
 /// engine is built in or the folder is from release 0.1.3 or older.
 #[must_use]
 pub fn recorded_program(folder: &Path) -> Option<String> {
-    read_field(&folder.join(RUN_INFO_FILE), "/program")
+    SweepOrigin::read(folder).program
 }
 
 /// Returns the option that selects the engine of a reproducer in `folder`, and its value.

@@ -99,6 +99,7 @@ pub mod seeds;
 pub mod settings;
 pub mod shrink_failures;
 mod shrunk_cause;
+mod sweep_origin;
 pub mod worker;
 pub mod worker_process;
 

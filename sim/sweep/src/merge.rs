@@ -13,7 +13,6 @@ use synod_reports::summary::{ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 
-use crate::internal::recorded_program;
 use crate::measured_cost::MeasuredCost;
 use crate::outputs::OutputGuard;
 use crate::result_folder::{
@@ -24,6 +23,7 @@ use crate::results::{IndexedResult, MergedResults, results};
 use crate::run_index::RunIndex;
 use crate::seeds::Shard;
 use crate::shrink_failures::{ShortestRuns, remove_surplus_shrunk_files};
+use crate::sweep_origin::SweepOrigin;
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -146,7 +146,14 @@ impl ShardSet {
     /// Returns the sweep's title, with a note about missing shards.
     pub fn title(&self) -> String {
         let missing = self.missing_message().map(|it| format!(" ({it})"));
-        self.whole.title() + &missing.unwrap_or_default()
+        self.whole.title_with(&self.origin()) + &missing.unwrap_or_default()
+    }
+
+    fn origin(&self) -> SweepOrigin {
+        let first = self.shards.first();
+        first
+            .map(|it| SweepOrigin::read(&it.path))
+            .unwrap_or_default()
     }
 
     /// Returns the verdict of the merged sweep. A shard that `--track` failed also fails the whole.
@@ -293,8 +300,7 @@ fn write(
         }
     };
     let lines = lines(shards)?;
-    let program = shards.first().and_then(|it| recorded_program(&it.path));
-    let folder = ResultFolder::create_for(program.as_deref(), out, &whole, &set.warnings());
+    let folder = ResultFolder::create_for(&set.origin(), out, &whole, &set.warnings());
     let mut folder = folder.map_err(failed)?;
     let mut tally = Tally::with_known_failures(&whole.known);
     let mut first_shards = BTreeMap::new();

@@ -19,7 +19,6 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::internal::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
 use synod_reports::fingerprint::fingerprint_of_run;
-use synod_reports::internal::command;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{
@@ -39,6 +38,7 @@ use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::OutputGuard;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{CheckScope, Settings};
+use crate::sweep_origin::SweepOrigin;
 
 /// The content of `run.json`: exactly the inputs that determine a sweep's results.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -173,8 +173,18 @@ impl RunInfo {
     /// Returns a description of the sweep for the user, such as `the default suite, seeds 0..2000`.
     #[must_use]
     pub fn title(&self) -> String {
+        self.title_with(&SweepOrigin::default())
+    }
+
+    pub(crate) fn title_with(&self, origin: &SweepOrigin) -> String {
+        let suite = origin.suite.as_ref().map(|it| format!("the suite in {it}"));
         self.describe(&Wording {
-            default_suite: "the default suite",
+            default_suite: suite.as_deref().unwrap_or("the default suite"),
+            engine: self
+                .settings
+                .subject
+                .as_deref()
+                .or(origin.engine.as_deref()),
             bug: |bug| format!(" with the injected bug {bug}"),
             only: |checks| format!(", checking only {}", CHECKS.list(checks)),
             black_box: ", black-box checks only",
@@ -188,13 +198,14 @@ impl RunInfo {
     pub fn tracking_key(&self) -> String {
         self.describe(&Wording {
             default_suite: "the mix",
+            engine: None,
             bug: |bug| format!(" with {bug} planted"),
             only: |checks| format!(", judged by {} alone", checks.join(", ")),
             black_box: ", judged by what clients see",
         })
     }
 
-    fn describe(&self, wording: &Wording) -> String {
+    fn describe(&self, wording: &Wording<'_>) -> String {
         let scenarios = match self.settings.scenarios.as_slice() {
             [] => wording.default_suite.to_owned(),
             [one] => one.clone(),
@@ -222,7 +233,11 @@ impl RunInfo {
         } else {
             format!(", seeds {}", self.seeds)
         };
-        format!("{scenarios}{bug}{filter}{scope}{seeds}{shard}")
+        let engine = wording
+            .engine
+            .map(|it| format!(" on {it}"))
+            .unwrap_or_default();
+        format!("{scenarios}{engine}{bug}{filter}{scope}{seeds}{shard}")
     }
 }
 
@@ -233,14 +248,14 @@ struct RunInfoFile<'a> {
     info: &'a RunInfo,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     warnings: &'a [String],
-    /// The shell words that start Synod with the sweep's engine, unless that is built in.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    program: Option<&'a str>,
+    #[serde(flatten)]
+    origin: &'a SweepOrigin,
 }
 
 /// The phrases from which a sweep's description is built.
-struct Wording {
-    default_suite: &'static str,
+struct Wording<'a> {
+    default_suite: &'a str,
+    engine: Option<&'a str>,
     bug: fn(&str) -> String,
     only: fn(&[String]) -> String,
     black_box: &'static str,
@@ -301,12 +316,17 @@ impl ResultFolder {
         info: &RunInfo,
         warnings: &[String],
     ) -> io::Result<Self> {
-        Self::create_for(command::installed(), path, info, warnings)
+        Self::create_for(
+            &SweepOrigin::of_this_process(&info.settings),
+            path,
+            info,
+            warnings,
+        )
     }
 
-    /// Like [`Self::create_with_warnings`], for the results of `program`.
+    /// Like [`Self::create_with_warnings`], for results from `origin`.
     pub(crate) fn create_for(
-        program: Option<&str>,
+        origin: &SweepOrigin,
         path: &Path,
         info: &RunInfo,
         warnings: &[String],
@@ -339,7 +359,7 @@ impl ResultFolder {
         let file = RunInfoFile {
             info,
             warnings,
-            program,
+            origin,
         };
         let mut text = serde_json::to_string_pretty(&file).expect("the value serializes to JSON");
         text.push('\n');

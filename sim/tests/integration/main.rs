@@ -35,6 +35,7 @@ mod server_operator;
 mod server_search;
 mod servers;
 mod stdout_errors;
+mod sweep_inputs;
 mod test_macro;
 mod unmet_expectations;
 mod user_errors;

@@ -11,9 +11,9 @@ use crate::internal::model::Scenario;
 use crate::matrix;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source};
-use crate::value::nearest;
+use crate::value::{did_you_mean, nearest};
 
-/// The folder that replaces the built-in library if it exists in the current directory.
+/// The folder in the current directory whose scenarios take precedence over the built-in ones.
 pub const FOLDER: &str = "scenarios";
 
 /// A collection of scenario files, which are loaded by name on demand.
@@ -23,6 +23,8 @@ pub struct Library {
     entries: Vec<Entry>,
     /// The names that the scenarios may refer to.
     known: Names,
+    /// The library for the names that this one lacks.
+    fallback: Option<Box<Self>>,
 }
 
 #[derive(Clone, Debug)]
@@ -51,6 +53,7 @@ impl Library {
             return Ok(Self {
                 entries: entries.collect(),
                 known: names.clone(),
+                fallback: None,
             });
         };
         let files = scenario_files(folder).map_err(|error| {
@@ -75,16 +78,62 @@ impl Library {
         Ok(Self {
             entries,
             known: names.clone(),
+            fallback: None,
         })
     }
 
-    /// Opens the folder `scenarios` in the current directory, or else the built-in library.
+    /// Opens the folder `scenarios` in the current directory, or the built-in library if that has no
+    /// scenario. A built-in scenario loads by name in both cases.
     ///
     /// # Errors
     /// See [`Library::open`].
     pub fn standard(names: &Names) -> Result<Self, LoadError> {
         let folder = Path::new(FOLDER);
-        Self::open(folder.is_dir().then_some(folder), names)
+        let built_in = Self::open(None, names)?;
+        if !folder.is_dir() || scenario_files(folder).is_ok_and(|files| files.is_empty()) {
+            return Ok(built_in);
+        }
+        Ok(Self {
+            fallback: Some(Box::new(built_in)),
+            ..Self::open(Some(folder), names)?
+        })
+    }
+
+    /// Returns whether this is the built-in library, or an exact copy of it.
+    #[must_use]
+    pub fn is_built_in(&self) -> bool {
+        let files = embedded::files();
+        let is_same = |entry: &Entry| match &entry.origin {
+            Origin::Binary(_) => true,
+            Origin::File(path) => std::fs::read_to_string(path)
+                .is_ok_and(|text| files.iter().any(|it| it.0 == entry.name && it.1 == text)),
+        };
+        files.len() == self.entries.len() && self.entries.iter().all(is_same)
+    }
+
+    /// Returns the entry with the full `name`, or else those that have it without their folder.
+    fn entries_named(&self, name: &str) -> Vec<&Entry> {
+        let stored = SCENARIOS.stored(name);
+        if let Some(exact) = self.entries.iter().find(|entry| entry.name == stored) {
+            return vec![exact];
+        }
+        let is_short_for = |full: &str| full.rsplit('/').next() == Some(name);
+        let is_short =
+            |it: &&Entry| is_short_for(&it.name) || is_short_for(SCENARIOS.shown(&it.name));
+        self.entries.iter().filter(is_short).collect()
+    }
+
+    /// Returns the names of the scenarios in `folder`.
+    fn names_in(&self, folder: &str) -> Vec<&str> {
+        let prefix = format!("{}/", folder.trim_end_matches('/'));
+        let mut names = self.names();
+        names.retain(|name| name.starts_with(&prefix));
+        match &self.fallback {
+            Some(fallback) if names.is_empty() && self.entries_named(folder).is_empty() => {
+                fallback.names_in(folder)
+            }
+            _ => names,
+        }
     }
 
     /// Returns the names of the scenario files, sorted.
@@ -130,15 +179,13 @@ impl Library {
     pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
         let (name, cell) = split_cell(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
-        let is_short_for = |full: &str| full.rsplit('/').next() == Some(name);
-        let short = |entry: &&Entry| {
-            is_short_for(&entry.name) || is_short_for(SCENARIOS.shown(&entry.name))
+        let entries = match (self.entries_named(name), &self.fallback) {
+            (own, Some(fallback)) if own.is_empty() => fallback.entries_named(name),
+            (own, _) => own,
         };
-        let stored = SCENARIOS.stored(name);
-        let mut shorts = self.entries.iter().filter(short);
-        let exact = self.entries.iter().find(|entry| entry.name == stored);
-        let entry = exact.or_else(|| shorts.next().filter(|_| shorts.next().is_none()));
-        let entry = entry.ok_or_else(|| self.unknown(name))?;
+        let [entry] = entries[..] else {
+            return Err(self.unknown(name));
+        };
         let mut found = match &entry.origin {
             Origin::File(path) => load_with_warnings(path, sets, &self.known)?,
             Origin::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
@@ -150,7 +197,13 @@ impl Library {
     }
 
     fn unknown(&self, name: &str) -> LoadError {
-        let names = Vec::from_iter(self.entries.iter().map(|it| SCENARIOS.shown(&it.name)));
+        let others = self.fallback.iter().flat_map(|it| &it.entries);
+        let names = Vec::from_iter(
+            self.entries
+                .iter()
+                .chain(others)
+                .map(|it| SCENARIOS.shown(&it.name)),
+        );
         let near = nearest(name, names.iter().copied()).or_else(|| {
             let shorts = names
                 .iter()
@@ -162,15 +215,8 @@ impl Library {
                     .find(|name| name.rsplit('/').next() == Some(short))
             })
         });
-        let hint = if embedded::files()
-            .iter()
-            .any(|(own, _)| *own == SCENARIOS.stored(name))
-        {
-            format!("it is built in, but the folder {FOLDER}/ replaces the built-in library; ")
-        } else {
-            near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
-        };
-        let help = match names.len() {
+        let hint = did_you_mean(near);
+        let help = match self.entries.len() {
             1 => format!("{hint}`synod scenario list` shows the only scenario"),
             count => format!("{hint}`synod scenario list` shows all {count} scenarios"),
         };
@@ -226,12 +272,7 @@ pub fn resolve_with_warnings(
     }
     let library = Library::standard(names)?;
     let name = argument.strip_prefix("scenarios/").unwrap_or(argument);
-    let folder = format!("{}/", name.trim_end_matches('/'));
-    let inside: Vec<&str> = library
-        .names()
-        .into_iter()
-        .filter(|name| name.starts_with(&folder))
-        .collect();
+    let inside = library.names_in(name);
     if inside.is_empty() {
         return library.load(name, sets);
     }

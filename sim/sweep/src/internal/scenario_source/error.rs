@@ -25,7 +25,7 @@ pub enum SourceError {
     Changed(String, &'static str),
     #[error(
         "the default suite is empty: no scenario outside negative/ and regressions/ has a nonzero \
-         weight; a folder scenarios/ in the working directory replaces the built-in scenarios"
+         weight; a folder scenarios/ in the working directory replaces the built-in suite"
     )]
     EmptySuite,
     #[error("`{0}` is not among the selected scenarios")]

@@ -1,0 +1,54 @@
+//! The engine and the suite of a sweep, which its settings do not name.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use synod_adapter::catalog::default_subject;
+use synod_core::known_names::names;
+use synod_reports::internal::command;
+use synod_scenario::internal::library::{FOLDER, Library};
+
+use crate::result_folder::{RUN_INFO_FILE, RunInfo, read_field};
+use crate::settings::Settings;
+
+/// The fields of `run.json` that come from the sweep's process and its working directory.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct SweepOrigin {
+    /// The shell words that start Synod with the sweep's engine, unless that is built in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub program: Option<String>,
+    /// The name of the engine that `program` tests by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub engine: Option<String>,
+    /// See [`local_suite`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suite: Option<String>,
+}
+
+impl SweepOrigin {
+    pub fn of_this_process(settings: &Settings) -> Self {
+        Self {
+            program: command::installed().map(str::to_owned),
+            engine: command::installed().map(|_| default_subject().to_owned()),
+            suite: local_suite(settings),
+        }
+    }
+
+    pub fn read(folder: &Path) -> Self {
+        read_field(&folder.join(RUN_INFO_FILE), "").unwrap_or_default()
+    }
+}
+
+/// Returns the folder whose scenarios `settings` select in place of the default suite, if there is one.
+#[must_use]
+pub fn local_suite(settings: &Settings) -> Option<String> {
+    let is_local = settings.scenarios.is_empty()
+        && Library::standard(&names()).is_ok_and(|it| !it.is_built_in());
+    is_local.then(|| format!("./{FOLDER}"))
+}
+
+/// As [`RunInfo::title`], with the engine and the suite that the result `folder` records.
+#[must_use]
+pub fn title_of(folder: &Path, info: &RunInfo) -> String {
+    info.title_with(&SweepOrigin::read(folder))
+}
