@@ -154,7 +154,7 @@ fn meaning(summary: &Summary, verdict: &SweepVerdict) -> String {
         }
         Some(ReasonKind::HarnessError) => "Synod itself failed, so the results may be incomplete.",
         Some(ReasonKind::CostDrift) => "No run had a new failure, but a tracked cost changed.",
-        Some(ReasonKind::FailedRuns) => {
+        Some(ReasonKind::FailedRuns | ReasonKind::InterruptedShrinking) => {
             "A failing run ends at its first violation, so one failure can hide others."
         }
         Some(ReasonKind::Nondeterminism) => {

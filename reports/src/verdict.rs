@@ -88,6 +88,8 @@ pub enum ReasonKind {
     Unexercised,
     /// Runs reached a limit before their verdict.
     InconclusiveRuns,
+    /// All runs ended, but shrinking did not. A failed sweep then has the exit code of an interrupted one.
+    InterruptedShrinking,
 }
 
 impl ReasonKind {
@@ -99,7 +101,7 @@ impl ReasonKind {
             Self::Nondeterminism => Status::Nondeterministic,
             Self::FailedRuns | Self::CostDrift => Status::Failed,
             Self::MissingShards => Status::Incomplete,
-            Self::Interruption => Status::Interrupted,
+            Self::Interruption | Self::InterruptedShrinking => Status::Interrupted,
             Self::NothingTested | Self::Unexercised => Status::Vacuous,
             Self::InconclusiveRuns => Status::Inconclusive,
         }
@@ -135,7 +137,7 @@ pub struct SweepVerdict {
     exit_code: u8,
     /// Every reason why the sweep did not pass, most serious first.
     reasons: Vec<Reason>,
-    /// The expired and the ambiguous known failures. They do not affect the status.
+    /// Warnings about known failures and tracked costs. They do not affect the status.
     warnings: Vec<String>,
 }
 
@@ -207,8 +209,21 @@ impl SweepVerdict {
             self.reasons.push(reason);
             self.reasons.sort_by_key(|it| it.kind);
             self.status = self.status.min(kind.status());
-            self.exit_code = self.status.exit_code();
+            let is_cut_short = self
+                .reasons
+                .iter()
+                .any(|it| it.kind == ReasonKind::InterruptedShrinking);
+            self.exit_code = match self.status {
+                Status::Failed if is_cut_short => Status::Interrupted.exit_code(),
+                status => status.exit_code(),
+            };
         }
+    }
+
+    /// Returns the exit code of the command.
+    #[must_use]
+    pub const fn exit_code(&self) -> u8 {
+        self.exit_code
     }
 
     /// Adds warnings, which do not affect the status.

@@ -16,17 +16,17 @@ use synod_check::verdict::PANIC;
 use synod_core::internal::run;
 use synod_reports::aliases::{CHECKS, KEYS, run_name};
 use synod_reports::fingerprint::untagged;
-use synod_reports::internal::reach;
+use synod_reports::internal::{command, reach};
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::table::count;
 use synod_reports::tally::failure_of;
-use synod_reports::verdict::{ReasonKind, SweepVerdict};
+use synod_reports::verdict::{ReasonKind, Status, SweepVerdict};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
 use synod_sweep::internal::scenario_source::SelectedScenarios;
 use synod_sweep::internal::shrink_job::event_budget;
-use synod_sweep::internal::{Invocation, title_of};
+use synod_sweep::internal::{Invocation, recorded_program, title_of};
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
@@ -215,7 +215,7 @@ const RESULTS_ROOT: &str = "target/synod";
 #[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
     let prepared = match &arguments.resume {
-        Some(path) => resume(path),
+        Some(path) => resume(invocation, path),
         None => begin(invocation, arguments),
     };
     let status = prepared.and_then(|prepared| sweep(arguments, global, prepared));
@@ -307,21 +307,40 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     })
 }
 
-fn resume(path: &Path) -> Result<PreparedSweep, CommandError> {
-    let info = result_folder::read_info(path)?;
-    if info.build != build::identity() {
-        let own_engine = terminal::program_of_sweep(path).map(|program| {
-            let folder = shell_quote(&path.to_string_lossy());
-            format!("run `{program} sweep --resume {folder}`, or ")
-        });
-        return Err(CommandError::usage(format!(
-            "cannot resume {}: it was started by build {} (commit {}), and this is build {}; \
-             digests are not comparable across builds, so {}start a new sweep",
-            path.display(),
+/// Explains why the sweep in `path` has another [`build::identity`], which also covers the engine.
+fn why_not_resumable(invocation: &Invocation, path: &Path, info: &RunInfo) -> String {
+    let is_same_synod = info.version == build::VERSION && info.commit == build::info().commit;
+    let program = recorded_program(path).or_else(|| terminal::program_of_sweep(path));
+    if is_same_synod && program.as_deref() != command::installed() {
+        return format!(
+            "this command does not select the engine that it tested; run `{} sweep --resume {}`",
+            program.as_deref().unwrap_or(command::BUILT_IN),
+            shell_quote(&path.to_string_lossy())
+        );
+    }
+    match invocation.runner().filter(|_| is_same_synod) {
+        Some(runner) => format!(
+            "the engine of {} has changed since the sweep began (its files or its binary), or else the CPU or \
+             Synod's sources have; restore them, or start a new sweep",
+            runner.option()
+        ),
+        None => format!(
+            "it was started by build {} (commit {}), and this is build {}; digests are not comparable \
+             across builds, so start a new sweep",
             info.build,
             info.commit,
-            build::identity(),
-            own_engine.unwrap_or_default(),
+            build::identity()
+        ),
+    }
+}
+
+fn resume(invocation: &Invocation, path: &Path) -> Result<PreparedSweep, CommandError> {
+    let info = result_folder::read_info(path)?;
+    if info.build != build::identity() {
+        let reason = why_not_resumable(invocation, path, &info);
+        return Err(CommandError::usage(format!(
+            "cannot resume {}: {reason}",
+            path.display()
         )));
     }
     let scenarios = SelectedScenarios::load(&info.settings)
@@ -527,6 +546,13 @@ fn sweep(
         report.verdict.add(ReasonKind::HarnessError, reason);
         Vec::new()
     });
+    let had_to_shrink = info.shrink > 0 && summary.failures.iter().any(|it| !info.is_known(it));
+    if had_to_shrink && !summary.interrupted && interrupted.load(Ordering::Relaxed) {
+        report.verdict.add(
+            ReasonKind::InterruptedShrinking,
+            "shrinking was interrupted",
+        );
+    }
 
     let written = written.then_some(path.as_path());
     let status = report.publish(|verdict| {
@@ -625,7 +651,11 @@ fn show(
                 print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));
                 print(&format!("  overview: {}\n", overview_file(path).display()));
-                if summary.interrupted {
+                if verdict
+                    .reasons()
+                    .iter()
+                    .any(|it| it.kind.status() == Status::Interrupted)
+                {
                     let (program, folder) = (own_command(), shell_quote(&path.to_string_lossy()));
                     print(&format!("Resume with: {program} sweep --resume {folder}\n"));
                 }

@@ -108,7 +108,7 @@ impl<'a> SweepReport<'a> {
         if self.verdict != written {
             self.write_files();
         }
-        self.verdict.status().exit_code()
+        self.verdict.exit_code()
     }
 
     /// Prints to standard error what the results of the runs do not show, in any `--format`.

@@ -41,3 +41,26 @@ fn a_piped_hunt_prints_each_bug_when_it_is_done() {
         result.stdout
     );
 }
+
+#[test]
+fn a_sweep_that_is_interrupted_while_it_shrinks_says_so() {
+    let temp = folder();
+    write_scenario(temp.path(), "s", "cluster.replicas = 1");
+    // The summary is written before shrinking starts.
+    write_replica(
+        temp.path(),
+        "if [ -e o/summary.json ]; then echo x > stuck; cat > /dev/null; fi; exit 3",
+    );
+    let words = "sweep s.toml --seeds 0..1 --out o --exec".split(' ');
+    let result = interrupt(
+        temp.path(),
+        &Vec::from_iter(words.chain(["sh node.sh"])),
+        "stuck",
+    );
+    assert_eq!(result.status, Some(130), "{}", result.stderr);
+    for part in ["verdict: failed", "shrinking was interrupted", "--resume o"] {
+        assert!(result.stdout.contains(part), "{}", result.stdout);
+    }
+    let summary = std::fs::read_to_string(temp.path().join("o/summary.json")).unwrap();
+    assert!(summary.contains("\"exit_code\": 130"), "{summary}");
+}

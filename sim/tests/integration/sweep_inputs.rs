@@ -66,3 +66,23 @@ fn the_engine_is_named() {
         "s.toml on script",
     );
 }
+
+#[test]
+fn resuming_with_another_engine_does_not_blame_the_build() {
+    let temp = folder();
+    let (here, resume) = (temp.path(), "sweep --resume o");
+    write_scenario(here, "s", "cluster.replicas = 1");
+    write_replica(here, "exit 3");
+    run_script(here, SWEEP);
+    assert_rejected(
+        &run(here, resume),
+        2,
+        &["does not select the engine", "--exec 'sh node.sh' sweep"],
+    );
+    write_replica(here, "exit 4");
+    assert_rejected(
+        &run_script(here, resume),
+        2,
+        &["the engine of --exec has changed"],
+    );
+}

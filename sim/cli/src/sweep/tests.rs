@@ -50,7 +50,7 @@ fn resume_rejects_a_changed_scenario_or_a_corrupt_result_line() {
     let (first, rest) = whole.split_once('\n').expect("the file has a line");
     let broken = format!("{}\n{rest}", &first[..first.len() / 2]);
     std::fs::write(&results, broken).expect("the file is writable");
-    let refused = resume(Path::new(&swept))
+    let refused = resume(&Invocation::of_catalog(), Path::new(&swept))
         .err()
         .expect("a result line is corrupt")
         .message;
@@ -75,7 +75,11 @@ fn resumed_sweep_gets_the_remaining_time() {
         panic!("{:?}", cli.command)
     };
     assert_eq!(run(&arguments, &cli.global), exit::PASSED);
-    let left = || resume(temp.path()).ok().and_then(|sweep| sweep.time);
+    let left = || {
+        resume(&Invocation::of_catalog(), temp.path())
+            .ok()
+            .and_then(|sweep| sweep.time)
+    };
     let hour = Duration::from_secs(3_600);
     let rest = left().expect("the sweep has a time limit");
     assert!(rest < hour && rest > hour / 2, "{rest:?}");
