@@ -130,8 +130,8 @@ pub struct SweepArgs {
     )]
     shrink: Option<u64>,
     /// A TOML file of known failures, which do not fail the sweep until they expire. Each
-    /// `[[known]]` entry has `fingerprint`, `reason`, `until` (a date) and optionally `scenarios`
-    /// and `log`
+    /// `[[known]]` entry has `fingerprint`, `reason`, `until` (a date) and optionally `scenarios`,
+    /// and `log` or `message`
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
     #[command(flatten)]

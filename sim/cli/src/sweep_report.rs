@@ -9,7 +9,7 @@ use synod_reports::overview::{Overview, RunSeries};
 use synod_reports::summary::Summary;
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 use synod_sweep::atomic_file::write_atomically;
-use synod_sweep::internal::title_of;
+use synod_sweep::internal::{general_entries, title_of};
 use synod_sweep::overview::{read_series, write_page};
 use synod_sweep::result_folder::{JUNIT_FILE, RunInfo};
 
@@ -40,6 +40,7 @@ impl<'a> SweepReport<'a> {
         summary: &'a Summary,
         mut verdict: SweepVerdict,
     ) -> Self {
+        verdict.warn(general_entries(&info.known, folder, &summary.failures));
         let is_finished = folder.join("summary.json").is_file();
         let series = is_finished.then(|| read_series(folder, info)).transpose();
         let series = series.unwrap_or_else(|error| {

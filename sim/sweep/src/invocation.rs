@@ -26,7 +26,7 @@ pub struct Invocation {
     /// of the build's identity, but every run is of ABD.
     #[serde(skip)]
     pub engine: Option<&'static dyn Subject>,
-    /// The entries of `--known` that have a `log`, in order. The others do not affect a job.
+    /// The entries of `--known` that have a pattern, in order. The others do not affect a job.
     pub(crate) log_rules: Vec<LogRule>,
     /// The result folder, in which shrinking saves its progress. It is valid UTF-8, as JSON requires.
     folder: Option<PathBuf>,

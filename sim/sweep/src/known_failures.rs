@@ -1,7 +1,7 @@
 //! Reads the file of known failures (`--known`).
 //!
 //! Each entry has a fingerprint, a reason, an expiry date and, optionally, the scenarios that it
-//! applies to and a pattern for a line of the event log.
+//! applies to and a pattern for a line of the event log or for the message.
 
 use std::fs;
 use std::path::Path;
@@ -10,9 +10,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use serde::Deserialize;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::known::{KnownFailure, is_fingerprint};
+use synod_scenario::problem::{LoadError, Problem, Source};
+use toml::Spanned;
 use toml::value::Datetime;
 
-use crate::known_logs::LogRule;
+use crate::known_logs::{LogRule, Searched};
+use crate::unknown_key::unknown_key;
 
 /// The content of the file.
 #[derive(Deserialize)]
@@ -25,34 +28,118 @@ struct File {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
-    fingerprint: String,
+    fingerprint: Spanned<String>,
     #[serde(default)]
     scenarios: Vec<String>,
-    log: Option<String>,
-    reason: String,
-    until: String,
+    log: Option<Spanned<String>>,
+    message: Option<Spanned<String>>,
+    reason: Spanned<String>,
+    until: Spanned<toml::Value>,
 }
 
-#[derive(PartialEq, Debug, thiserror::Error)]
-enum ParseError {
-    #[error(
-        "{0}write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
-         reason = \"...\" and until = \"2030-12-31\""
-    )]
-    Toml(#[from] toml::de::Error),
-    #[error("{0}: until = {1:?} is not a date such as \"2030-12-31\"")]
-    Date(String, String),
-    #[error("{0}: `log` is not a regular expression: {1}")]
-    Log(String, regex_lite::Error),
-    #[error("{0}: `log` needs a whole fingerprint, such as progress-1a2b3c4d")]
-    LogOfCheck(String),
-    #[error("{0} has no reason")]
-    NoReason(String),
-    #[error(
-        "{0} is not a fingerprint: copy one from a summary, such as agreement-1a2b3c4d, or list \
-         `scenarios` to match all failures of that check in them, except safety violations"
-    )]
-    Fingerprint(String),
+const ENTRY_HELP: &str = "write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
+                          reason = \"...\" and until = \"2030-12-31\"";
+
+fn invalid<T>(value: &Spanned<T>, title: impl Into<String>, help: &str) -> Problem {
+    Problem::at(value.span(), title, "invalid here", help)
+}
+
+impl Entry {
+    /// Returns the entry without its pattern.
+    fn general(&self) -> Result<KnownFailure, Problem> {
+        let fingerprint = self.fingerprint.get_ref();
+        let Some(until) = self.until.get_ref().as_str().filter(|it| is_date(it)) else {
+            return Err(invalid(
+                &self.until,
+                "`until` is not a date in quotes",
+                "write the year, month and day, such as \"2030-12-31\"",
+            ));
+        };
+        if self.reason.get_ref().trim().is_empty() {
+            return Err(invalid(
+                &self.reason,
+                format!("{fingerprint} has no reason"),
+                "say why the failure is tolerated",
+            ));
+        }
+        if self.scenarios.is_empty() && !is_fingerprint(fingerprint) {
+            let help = "copy one from a summary, such as agreement-1a2b3c4d, or list `scenarios` to match \
+                        all failures of that check in them, except safety violations";
+            return Err(invalid(
+                &self.fingerprint,
+                format!("{fingerprint} is not a fingerprint"),
+                help,
+            ));
+        }
+        Ok(KnownFailure {
+            fingerprint: CHECKS.stored(fingerprint).to_owned(),
+            scenarios: self
+                .scenarios
+                .iter()
+                .map(|name| SCENARIOS.stored(name).to_owned())
+                .collect(),
+            reason: self.reason.get_ref().clone(),
+            until: until.to_owned(),
+            runs: 0,
+        })
+    }
+
+    /// Returns the entry in the form of `run.json`.
+    fn stored(&self) -> Result<KnownFailure, Problem> {
+        let general = self.general()?;
+        let (key, searched, pattern) = match (&self.log, &self.message) {
+            (None, None) => return Ok(general),
+            (Some(log), None) => ("log", Searched::Log, log),
+            (None, Some(message)) => ("message", Searched::Message, message),
+            (Some(_), Some(message)) => {
+                return Err(invalid(
+                    message,
+                    "an entry has both `log` and `message`",
+                    "remove one",
+                ));
+            }
+        };
+        if let Err(error) = regex_lite::Regex::new(pattern.get_ref()) {
+            let title = format!("`{key}` is not a regular expression: {error}");
+            return Err(invalid(
+                pattern,
+                title,
+                r"escape a literal bracket, as in '\['",
+            ));
+        }
+        if !is_fingerprint(&general.fingerprint) {
+            let title = format!("`{key}` needs a whole fingerprint");
+            return Err(invalid(
+                &self.fingerprint,
+                title,
+                "copy one from a summary, such as progress-1a2b3c4d",
+            ));
+        }
+        let pattern = pattern.get_ref().clone();
+        Ok(LogRule {
+            general,
+            pattern,
+            searched,
+        }
+        .into_stored())
+    }
+}
+
+fn problem_of(error: &toml::de::Error) -> Problem {
+    // Serde quotes an unknown field, and then the known ones.
+    let names = error
+        .message()
+        .strip_prefix("unknown field ")
+        .unwrap_or_default();
+    let names = Vec::from_iter(names.split('`').skip(1).step_by(2));
+    let mut problem = match (&names[..], error.span()) {
+        ([name, known @ ..], Some(place)) => unknown_key(place, name, known),
+        _ => Problem::from_toml(error),
+    };
+    problem.wrong.help = format!("{}\n{ENTRY_HELP}", problem.wrong.help)
+        .trim_start()
+        .to_owned();
+    problem
 }
 
 /// Returns the entries that are still valid, and a warning for each expired entry.
@@ -62,7 +149,9 @@ enum ParseError {
 pub fn read(path: &Path) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
     let shown = path.display();
     let text = fs::read_to_string(path).map_err(|error| format!("{shown}: {error}"))?;
-    parse(&text, &today()).map_err(|error| format!("{shown}: {error}"))
+    parse(&text, &today()).map_err(|problem| {
+        LoadError::new(Source::new(shown.to_string(), text), vec![problem]).to_string()
+    })
 }
 
 /// Returns the current date in UTC, as `YYYY-MM-DD`.
@@ -75,53 +164,21 @@ pub fn today() -> String {
     timestamp
 }
 
-fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), ParseError> {
-    let file: File = toml::from_str(text)?;
+fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Problem> {
+    let file: File = toml::from_str(text).map_err(|error| problem_of(&error))?;
     let (mut known, mut expired) = (Vec::new(), Vec::new());
-    for Entry {
-        fingerprint,
-        scenarios,
-        log,
-        reason,
-        until,
-    } in file.known
-    {
-        if !is_date(&until) {
-            return Err(ParseError::Date(fingerprint, until));
-        }
-        if reason.trim().is_empty() {
-            return Err(ParseError::NoReason(fingerprint));
-        }
-        if let Some(Err(error)) = log.as_deref().map(regex_lite::Regex::new) {
-            return Err(ParseError::Log(fingerprint, error));
-        }
-        if log.is_some() && !is_fingerprint(&fingerprint) {
-            return Err(ParseError::LogOfCheck(fingerprint));
-        }
-        if scenarios.is_empty() && !is_fingerprint(&fingerprint) {
-            return Err(ParseError::Fingerprint(fingerprint));
-        }
+    for entry in file.known {
+        let stored = entry.stored()?;
         // `YYYY-MM-DD` dates sort chronologically as text.
-        if until.as_str() < today {
+        if stored.until.as_str() < today {
             expired.push(format!(
-                "the known failure {fingerprint} expired after {until} and counts as a failure \
-                 again: {reason}"
+                "the known failure {} expired after {} and counts as a failure again: {}",
+                entry.fingerprint.get_ref(),
+                stored.until,
+                entry.reason.get_ref()
             ));
         } else {
-            let general = KnownFailure {
-                fingerprint: CHECKS.stored(&fingerprint).to_owned(),
-                scenarios: scenarios
-                    .iter()
-                    .map(|name| SCENARIOS.stored(name).to_owned())
-                    .collect(),
-                reason,
-                until,
-                runs: 0,
-            };
-            known.push(match log {
-                Some(pattern) => LogRule { general, pattern }.into_stored(),
-                None => general,
-            });
+            known.push(stored);
         }
     }
     Ok((known, expired))
@@ -137,7 +194,7 @@ pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<Strin
             own.ends_with(&format!("/{name}"))
                 || name.strip_suffix(".toml") == Some(*own)
                 || name.ends_with('/') && own.starts_with(name)
-                || strsim::levenshtein(name, own) == 1
+                || strsim::osa_distance(name, own) == 1
         };
         let mut spellings = swept.iter().flat_map(|own| [SCENARIOS.shown(own), own]);
         let near = SCENARIOS.shown(spellings.find(is_near)?);
@@ -155,6 +212,23 @@ pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<Strin
 #[must_use]
 pub fn misspelt_checks(known: &[KnownFailure], checks: &[&str]) -> Vec<String> {
     let hint = |name: &str| {
+        let (check, hash) = name.rsplit_once('-').unwrap_or_default();
+        if is_fingerprint(name) {
+            let is_near =
+                |own: &&&str| strsim::osa_distance(check, own) == 1 || CHECKS.shown(own) == check;
+            let near = checks
+                .iter()
+                .find(is_near)
+                .filter(|_| !checks.contains(&check))?;
+            return Some(format!(
+                "a known failure has a fingerprint that starts with `{check}`; did you mean `{near}`?"
+            ));
+        }
+        if checks.contains(&check) && hash.contains(|it: char| it.is_ascii_digit()) {
+            return Some(format!(
+                "the known failure {name} matches nothing: a fingerprint ends in 8 hexadecimal digits"
+            ));
+        }
         let mut shown = checks.iter().map(|own| CHECKS.shown(own));
         let near = shown.find(|own| strsim::osa_distance(name, own) <= 2)?;
         Some(format!(
@@ -229,7 +303,8 @@ mod tests {
                 format!("[[known]]\nfingerprint = \"a\"\nreason = {reason:?}\nuntil = {until:?}\n");
             parse(&text, "2026-01-01")
                 .expect_err("the entry is invalid")
-                .to_string()
+                .wrong
+                .title
         };
         for until in [
             "tomorrow",
@@ -244,7 +319,7 @@ mod tests {
         assert_eq!(entry(" ", "2026-02-02"), "a has no reason");
         assert!(entry("x", "2026-02-02").contains("a is not a fingerprint"));
         let unknown = parse("[[known]]\nfingerprnt = \"a\"\n", "2026-01-01");
-        let message = unknown.expect_err("the key is unknown").to_string();
+        let message = unknown.expect_err("the key is unknown").wrong.help;
         assert!(message.contains("[[known]] with fingerprint"));
     }
 }

@@ -66,6 +66,7 @@ pub mod build;
 pub mod coordinator;
 mod entry_counts;
 pub mod evaluation;
+mod general_entries;
 pub mod github_log;
 pub mod golden;
 pub mod hunt;
@@ -100,6 +101,7 @@ pub mod settings;
 pub mod shrink_failures;
 mod shrunk_cause;
 mod sweep_origin;
+mod unknown_key;
 pub mod worker;
 pub mod worker_process;
 

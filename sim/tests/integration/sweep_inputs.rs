@@ -86,3 +86,86 @@ fn resuming_with_another_engine_does_not_blame_the_build() {
         &["the engine of --exec has changed"],
     );
 }
+
+const ENTRY: &str =
+    "[[known]]\nfingerprint = 'progress-1a2b3c4d'\nreason = 'r'\nuntil = '2999-01-01'\n";
+
+fn sweep_with_known(here: &Path, text: &str) -> CommandOutput {
+    fs::write(here.join("k.toml"), text).expect("the folder is writable");
+    run_script(here, &format!("{SWEEP} --known k.toml"))
+}
+
+#[test]
+fn the_entry_of_a_stall_needs_a_limit() {
+    let temp = folder();
+    let here = temp.path();
+    write_scenario(here, "s", "cluster.replicas = 1");
+    write_replica(here, ":");
+    assert!(sweep_with_known(here, ENTRY).stderr.contains("too general"));
+    let summary: serde_json::Value = serde_json::from_str(&read(here, "o/summary.json")).unwrap();
+    let entry = ENTRY.replace(
+        "progress-1a2b3c4d",
+        summary["failures"][0]["fingerprint"].as_str().unwrap(),
+    );
+    for (limit, fails) in [
+        ("", false),
+        ("scenarios = ['s']", false),
+        ("message = 'did not'", false),
+        ("message = 'disk is full'", true),
+    ] {
+        let result = sweep_with_known(here, &format!("{entry}{limit}"));
+        assert_eq!(
+            result.status,
+            Some(fails.into()),
+            "{limit}: {}",
+            result.stdout
+        );
+        assert_eq!(result.stderr.contains("too general"), limit.is_empty());
+    }
+}
+
+#[test]
+fn no_shipped_entry_is_too_general() {
+    let sim = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let subjects = fs::read_dir(sim.join("subjects"))
+        .unwrap()
+        .map(|it| it.unwrap().path().join("known.toml"));
+    for file in subjects
+        .filter(|it| it.exists())
+        .chain([sim.join("builtin/known.toml")])
+    {
+        let (known, _) = synod_sweep::known_failures::read(&file).unwrap();
+        let warnings = synod_sweep::internal::general_entries(&known, sim, &[]);
+        assert!(warnings.is_empty(), "{file:?}: {warnings:?}");
+    }
+}
+
+#[test]
+fn a_slip_in_a_known_file_is_explained() {
+    let temp = folder();
+    write_scenario(temp.path(), "s", "cluster.replicas = 1");
+    write_replica(temp.path(), "exit 3");
+    for (right, wrong, parts) in [
+        ("reason", "reasno", ["k.toml:3:1", "did you mean `reason`?"]),
+        ("known", "knwon", ["k.toml:1:3", "did you mean `known`?"]),
+        ("'2999-01-01'", "2999-01-01", ["k.toml:4:9", "in quotes"]),
+        (
+            "'r'",
+            "'r'\nscenarios = 's'",
+            ["k.toml:4:13", "a list in brackets"],
+        ),
+        (
+            "progress",
+            "progres",
+            ["warning", "did you mean `progress`?"],
+        ),
+        (
+            "4d'",
+            "4'\nscenarios = ['s']",
+            ["warning", "8 hexadecimal digits"],
+        ),
+    ] {
+        let shown = sweep_with_known(temp.path(), &ENTRY.replace(right, wrong)).stderr;
+        assert!(parts.iter().all(|it| shown.contains(it)), "{shown}");
+    }
+}
