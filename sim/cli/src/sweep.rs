@@ -26,6 +26,7 @@ use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
 use synod_sweep::internal::scenario_source::SelectedScenarios;
 use synod_sweep::internal::shrink_job::event_budget;
+use synod_sweep::internal::track_file::Comparison;
 use synod_sweep::internal::{Invocation, recorded_program, title_of};
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
@@ -493,8 +494,9 @@ fn sweep(
     for error in broken.into_iter().chain(unwritten) {
         verdict.add(ReasonKind::HarnessError, error);
     }
-    match arguments.track.drift(&summary, &info) {
-        Ok(changes) => changes
+    match arguments.track.compare(&summary, &info) {
+        Ok(Comparison::NewBaseline(why)) => verdict.warn([why]),
+        Ok(Comparison::Changes(changes)) => changes
             .iter()
             .for_each(|it| verdict.add(ReasonKind::CostDrift, it)),
         Err(error) => verdict.add(ReasonKind::HarnessError, error.message),

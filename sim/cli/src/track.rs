@@ -11,11 +11,12 @@ use synod_reports::summary::Summary;
 use synod_reports::track::TrackEntry;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
+use synod_sweep::internal::track_file::{Comparison, Conditions, TrackFile};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::RunInfo;
 
 use crate::run_selector::flags_for;
-use crate::terminal::CommandError;
+use crate::terminal::{CommandError, warn};
 use crate::units;
 
 /// The options of `sweep` for tracking costs across commits.
@@ -44,25 +45,27 @@ impl TrackOptions {
             return Ok(());
         };
         guard.file("--track", file)?;
-        if file.is_file() {
-            read(file)?;
+        if file.is_file()
+            && let Some(warning) = read(file)?.warning
+        {
+            warn(&warning.to_string());
         }
         Ok(())
     }
 
-    /// Records a completed sweep, and returns a message for each figure that changed by more than
-    /// the bound. Does nothing without `--track`, or if the sweep was interrupted.
+    /// Records a completed sweep, and compares it with the previous commit's.
+    /// Does nothing without `--track`, or if the sweep was interrupted.
     ///
     /// # Errors
     /// Fails if the file cannot be read or written.
-    pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, CommandError> {
+    pub fn compare(&self, summary: &Summary, info: &RunInfo) -> Result<Comparison, CommandError> {
         match &self.track {
             Some(file) if !summary.interrupted => {
                 let commit = commit(&catalog::external(), Path::new("."));
                 let mark = TrackEntry::of(summary, &commit, &sweep_key(info));
-                record(file, mark, self.track_bound)
+                record(file, mark, info.into(), self.track_bound)
             }
-            _ => Ok(Vec::new()),
+            _ => Ok(Comparison::Changes(Vec::new())),
         }
     }
 }
@@ -112,27 +115,27 @@ fn file_error(file: &Path, cause: impl std::fmt::Display) -> CommandError {
     CommandError::usage(format!("--track {}: {cause}", file.display()))
 }
 
-/// Reads the lines of the file; a missing file has none.
-fn read(file: &Path) -> Result<Vec<TrackEntry>, CommandError> {
+/// Reads the file; a missing file has no lines.
+fn read(file: &Path) -> Result<TrackFile, CommandError> {
     match std::fs::read_to_string(file) {
-        Ok(text) => TrackEntry::read(&text).map_err(|line| file_error(file, line)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        Ok(text) => TrackFile::parse(&file.to_string_lossy(), &text)
+            .map_err(|error| file_error(file, format!("the file is invalid\n{error}"))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(TrackFile::default()),
         Err(error) => Err(file_error(file, error)),
     }
 }
 
-/// Adds `mark` to the file, replacing any line for the same commit and sweep. Returns the changes
-/// that exceed `bound_ppm`.
-fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, CommandError> {
+/// Adds `mark` to the file, and compares it with the previous commit's.
+fn record(
+    file: &Path,
+    mark: TrackEntry,
+    conditions: Conditions,
+    bound_ppm: u32,
+) -> Result<Comparison, CommandError> {
     let mut lines = read(file)?;
-    let drift = mark
-        .baseline(&lines)
-        .map_or_else(Vec::new, |before| mark.drift(before, bound_ppm));
-    lines.retain(|line| (&line.commit, &line.what) != (&mark.commit, &mark.what));
-    lines.push(mark);
-    let text: String = lines.iter().map(TrackEntry::to_json).collect();
-    write_atomically(file, text).map_err(|error| file_error(file, error))?;
-    Ok(drift)
+    let comparison = lines.add(mark, conditions, bound_ppm);
+    write_atomically(file, lines.text()).map_err(|error| file_error(file, error))?;
+    Ok(comparison)
 }
 
 #[cfg(test)]
@@ -213,7 +216,14 @@ mod tests {
             },
             pace: TypicalLatency::default(),
         };
-        let kept = |commit: &str, messages| record(&file, mark(commit, messages), 50_000);
+        let kept = |commit: &str, messages| {
+            record(&file, mark(commit, messages), Conditions::default(), 50_000).map(
+                |it| match it {
+                    Comparison::Changes(changes) => changes,
+                    Comparison::NewBaseline(why) => panic!("{why}"),
+                },
+            )
+        };
         assert_eq!(kept("a", 100), Ok(Vec::new()));
         assert_eq!(kept("a", 200), Ok(Vec::new()), "the same commit");
         assert_eq!(kept("b", 205), Ok(Vec::new()));
@@ -228,6 +238,6 @@ mod tests {
         let refused = kept("d", 1)
             .expect_err("the file has an invalid line")
             .message;
-        assert!(refused.contains("costs.jsonl: line 1: "), "{refused}");
+        assert!(refused.contains("costs.jsonl:1:"), "{refused}");
     }
 }

@@ -9,6 +9,7 @@ pub mod shrink;
 pub mod shrink_job;
 pub mod source;
 pub mod test_support;
+pub mod track_file;
 
 use std::fs;
 use std::path::Path;

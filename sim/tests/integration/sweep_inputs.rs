@@ -169,3 +169,61 @@ fn a_slip_in_a_known_file_is_explained() {
         assert!(parts.iter().all(|it| shown.contains(it)), "{shown}");
     }
 }
+
+#[test]
+fn other_scenarios_or_another_release_start_a_new_baseline() {
+    let temp = folder();
+    let (here, command) = (temp.path(), format!("{SWEEP} --track t.jsonl"));
+    write_scenario(here, "s", "");
+    run(here, &command);
+    let mut line: serde_json::Value = serde_json::from_str(&read(here, "t.jsonl")).unwrap();
+    (line["commit"], line["costs"]["syncs"]) = ("cheaper".into(), 1.into());
+    let mut released = line.clone();
+    released
+        .as_object_mut()
+        .unwrap()
+        .retain(|key, _| key != "version" && key != "scenarios");
+    for (line, body, status, part) in [
+        (&line, "", 1, "of cheaper"),
+        (&released, "", 0, "another version of Synod"),
+        (&line, "cluster.replicas = 5", 0, "other scenarios"),
+    ] {
+        write_scenario(here, "s", body);
+        fs::write(here.join("t.jsonl"), line.to_string()).unwrap();
+        let result = run(here, &command);
+        assert_eq!(result.status, Some(status), "{}", result.stderr);
+        assert!(result.stderr.contains(part), "{}", result.stderr);
+        assert!(!result.stderr.contains("unknown key"), "{}", result.stderr);
+    }
+}
+
+#[test]
+fn a_slip_in_a_track_file_is_explained() {
+    let temp = folder();
+    let (here, command) = (temp.path(), format!("{SWEEP} --track t.jsonl"));
+    write_scenario(here, "s", "");
+    run(here, &command);
+    let line = read(here, "t.jsonl");
+    for (right, wrong, status, part) in [
+        ("commit", "comit", 2, "did you mean `commit`?"),
+        ("pace", "pase", 0, "did you mean `pace`?"),
+        (":1,", ":\"1\",", 2, "write a whole number"),
+        ("{", "<<<<<<<", 2, "not JSON"),
+    ] {
+        fs::write(
+            here.join("t.jsonl"),
+            line.clone() + &line.replacen(right, wrong, 1),
+        )
+        .unwrap();
+        let CommandOutput {
+            status: code,
+            stderr,
+            ..
+        } = run(here, &command);
+        assert_eq!(code, Some(status), "{stderr}");
+        assert!(
+            stderr.contains("t.jsonl:2") && stderr.contains(part),
+            "{stderr}"
+        );
+    }
+}
