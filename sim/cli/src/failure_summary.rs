@@ -33,6 +33,7 @@ mod tests;
 
 use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::EXPECTATION;
+use synod_check::internal::details_of;
 use synod_check::reason::Involved;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
@@ -143,10 +144,10 @@ fn summary_parts(
         rows::render(log, &causes, suspects.replica.as_deref()),
     ));
     out.push_str(&section("Note", notes::on_events(log, &causes, &suspects)));
-    let observed = counterexample
-        .as_ref()
-        .and_then(|found| found.observed.as_ref());
-    out.push_str(&lost_write::section_of(log, &suspects, observed));
+    out.extend(match details_of(&involved).missing_write {
+        Some(write) => lost_write::of_feed(log, &write),
+        None => lost_write::of_result(log, &suspects, counterexample.as_ref()),
+    });
     let causes = std::mem::take(&mut out);
     if record.check.as_deref() == Some(EXPECTATION) {
         out.push_str(&section(

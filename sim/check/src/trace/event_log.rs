@@ -104,6 +104,8 @@ pub struct EventLogRecorder {
     next_fault: EventKind,
     /// The files of the next [`Event::Effect`], from the notices that precede it.
     next_files: Vec<String>,
+    /// The files whose changes each replica's next power loss interrupts.
+    unfinished_writes: BTreeMap<Node, Vec<String>>,
     /// The consumer of the next [`Event::Effect`], from the notice that precedes it.
     next_consumer: Option<u16>,
     /// The number of the send of the next [`Event::Delivered`].
@@ -134,6 +136,7 @@ impl EventLogRecorder {
             hashes: Vec::new(),
             next_fault: EventKind::Other,
             next_files: Vec::new(),
+            unfinished_writes: BTreeMap::new(),
             next_consumer: None,
             next_sent: None,
             calls: BTreeMap::new(),
@@ -242,7 +245,10 @@ impl EventLogRecorder {
             Event::Boot { node, boot } => (Story, format!("{node} restarts (boot {boot})")),
             Event::Ready(node) => (Story, format!("{node} is ready")),
             Event::Killed(node) => (Story, format!("{node} is killed")),
-            Event::PowerLost(node) => (Story, format!("{node} loses power")),
+            Event::PowerLost(node) => {
+                record.unfinished_writes = self.unfinished_writes.remove(&node).unwrap_or_default();
+                (Story, format!("{node} loses power"))
+            }
             Event::Halted { node, reason, .. } => (Story, format!("{node} halts: {reason}")),
             Event::Noted { node, text } => (Story, format!("{node} logs: {text}")),
             Event::Paused(node) => (Story, format!("{node} is paused")),
@@ -449,6 +455,10 @@ impl Observer for EventLogRecorder {
                 self.next_fault = EventKind::Fault(stage, Box::new(fault.clone()));
             }
             Notice::Consumer(client) => self.next_consumer = Some(client.0),
+            Notice::UnfinishedWrite(node, file) => {
+                let files = self.unfinished_writes.entry(node).or_default();
+                files.push(self.file_names.shown(file));
+            }
             Notice::FileAffected(file) => self.next_files.push(file.to_string()),
             _ => {}
         }

@@ -64,6 +64,9 @@ pub struct EventRecord {
     /// The files that were synced, damaged or found corrupt.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<String>,
+    /// For a power loss, the shown names of the files that had a change in flight.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unfinished_writes: Vec<String>,
     /// The content of a message, if it can be decoded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<MessageContent>,

@@ -138,6 +138,8 @@ pub enum Notice<'a> {
         synod_adapter::internal::feed::Feed,
         &'a crate::checkers::signal::CheckResult,
     ),
+    /// The replica's next [`Event::PowerLost`](super::event::Event::PowerLost) interrupts a change of this file.
+    UnfinishedWrite(Node, FileName),
 }
 
 /// The occasion on which a replica reports log events.
@@ -169,6 +171,7 @@ impl Notice<'_> {
             Self::Assertion { .. } => SignalMask::ASSERTIONS,
             Self::Fault(..)
             | Self::FileAffected(_)
+            | Self::UnfinishedWrite(..)
             | Self::Consumer(_)
             | Self::LogLine { .. }
             | Self::CommandRefused { .. } => SignalMask::NOTHING,

@@ -4,7 +4,7 @@ use synod_check::reason::Involved;
 use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::explanation::text::Summary;
-use synod_linearizability::history::recorded::{Outcome, RecordedOperation};
+use synod_linearizability::history::recorded::{Invocation, Outcome, RecordedOperation};
 use synod_sweep::internal::job::JobReport;
 use synod_sweep::internal::witnesses;
 use synod_sweep::page::run::{counterexample_for, parse_history};
@@ -19,6 +19,8 @@ pub(super) struct Counterexample {
     pub(super) description: String,
     /// The workload value in the result of the operation.
     pub(super) observed: Option<String>,
+    /// The workload value of each later read of the key, with the event number of its completion.
+    pub(super) read_later: Vec<(String, u64)>,
     /// The workload values in the description.
     pub(super) values: Vec<String>,
     /// The number of an event of each operation that the violation depends on.
@@ -81,13 +83,20 @@ impl Counterexample {
             _ => summary.text,
         };
         let invocations = witnesses.iter().map(|witness| witness.call);
+        let observed_by = |operation: &RecordedOperation| match operation.outcome {
+            Outcome::Ok(value) | Outcome::Saw(value) => label(value),
+            _ => None,
+        };
+        let later_reads = history.operations.iter().filter(|it| {
+            it.key == operation.key && it.asked == Invocation::Read && it.call > operation.ret
+        });
         Some(Self {
             position: position_of(operation, operation.ret)?,
             description,
-            observed: match operation.outcome {
-                Outcome::Ok(value) | Outcome::Saw(value) => label(value),
-                _ => None,
-            },
+            observed: observed_by(operation),
+            read_later: later_reads
+                .filter_map(|it| Some((observed_by(it)?, it.ret)))
+                .collect(),
             values: summary.values.into_iter().filter_map(label).collect(),
             events: summary
                 .earlier_completion

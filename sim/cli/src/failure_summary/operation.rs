@@ -41,7 +41,8 @@ impl Operation {
         Self::invoked_at(log, log.iter().position(writes)?)
     }
 
-    fn invoked_at(log: &[Entry], invocation: usize) -> Option<Self> {
+    /// Returns the operation whose invocation is at this position.
+    pub(super) fn invoked_at(log: &[Entry], invocation: usize) -> Option<Self> {
         let EventKind::Invocation(invoked) = log[invocation].kind() else {
             return None;
         };

@@ -12,6 +12,7 @@ use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_check::trace::log_capture;
 use synod_check::trace::notice::Notice;
 use synod_check::trace::observer::Observer;
+use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::choices::{
     DecisionSource, DecisionTarget, FaultSite, PPM_CERTAIN, StreamKey, Topic,
 };
@@ -156,6 +157,13 @@ impl Context<'_> {
         self.next_trace_number += u64::from(notice.is_logged());
         if self.observer.observe_notice(stamp, notice).is_break() {
             self.stopped_by_observer = true;
+        }
+    }
+
+    /// Names the files of the `in_flight` changes that the next power loss of `node` interrupts.
+    pub fn name_unfinished_writes(&mut self, node: Node, in_flight: &[UnsyncedItem]) {
+        for of_file in in_flight.chunk_by(|one, next| one.file == next.file) {
+            self.notify(&Notice::UnfinishedWrite(node, of_file[0].file));
         }
     }
 

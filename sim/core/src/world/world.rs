@@ -761,6 +761,12 @@ impl<O: Observer> World<O> {
         let clients = checks.total_clients();
         let (fork, losses) = self.cluster().fork_with_outage(nodes, clients);
         let mut fork = World::observing(Simulation::around(fork, checks), auditor);
+        for node in nodes.iter().copied() {
+            let in_flight = self.cluster().machines[node].disk.in_flight_changes();
+            fork.cluster_mut()
+                .ctx
+                .name_unfinished_writes(node, &in_flight);
+        }
         fork.cluster_mut().start_after_outage(nodes, &losses);
         fork
     }

@@ -258,6 +258,8 @@ impl Lifecycle<'_, '_> {
         source: FaultSite,
     ) -> PowerReport {
         let disk = &mut self.machines[node].disk;
+        self.ctx
+            .name_unfinished_writes(node, &disk.in_flight_changes());
         let report = disk.lose_power(surviving, &mut *self.ctx.choices, source);
         let sectors = u64::from(report.lost_sectors) << 32 | u64::from(report.kept_sectors);
         self.ctx
