@@ -71,10 +71,12 @@ def check_failures(page: Page, summary: dict[str, Any], folder: Path) -> None:
             require("a linked file", (folder / (link.get_attribute("href") or "")).is_file(), True)
 
 
-def check_states(page: Page, summary: dict[str, Any], is_child: bool) -> None:
-    rows = page.locator("#check-states tbody tr").all()
-    states = dict(row.locator("td").all_inner_texts()[:2] for row in rows)
+def check_states(page: Page, folder: Path, summary: dict[str, Any], is_child: bool) -> None:
+    rows = page.locator("#check-states tbody tr, #unavailable-checks tbody tr").all()
+    states = dict(row.locator("td").all_text_contents()[:2] for row in rows)
     failed = {failure["check"] for failure in summary["failures"]}
+    details = [json.loads(it.read_text()) for it in folder.glob("failures/*/failure.json")]
+    failed |= {it["inner_check"] for it in details if it["inner_check"]}
     held = {name for name, it in summary["checks"].items() if it["times"] > 0} - failed
     # The assertions of the built-in engine are not counted in the summary.
     uncounted = not is_child and "contract" not in failed
@@ -124,7 +126,7 @@ def check_page(page: Page, folder: Path, verdict: str) -> None:
     excused = page.locator("#excused-runs tbody tr").count()
     require("the excused runs", excused, summary["verdicts"]["excused"])
     check_failures(page, summary, folder)
-    check_states(page, summary, is_child=folder.name == "child")
+    check_states(page, folder, summary, is_child=folder.name == "child")
     check_coverage(page, summary)
     require("markup from a name", page.locator("img, script").count(), 0)
     require("problems", problems, [])

@@ -49,15 +49,30 @@ impl State {
 type Row = (State, String, String);
 
 pub(super) fn section(overview: &Overview<'_>, limits: Limits) -> String {
-    let checks = group("check", checks(overview), limits);
-    let assertions = group("assertion", assertions(overview), limits);
+    let (unavailable, available): (Vec<_>, _) = checks(overview)
+        .into_iter()
+        .partition(|row| row.0 == State::Unavailable);
+    let mut checks = group("check-states", "check", available, limits);
+    if !unavailable.is_empty() {
+        let number = count(unavailable.len() as u64, "check");
+        let table = group("unavailable-checks", "check", unavailable, limits);
+        checks += &format!(
+            "<details><summary>{number} did not apply to this engine or sweep</summary>\n{table}</details>\n"
+        );
+    }
+    let assertions = group(
+        "assertion-states",
+        "assertion",
+        assertions(overview),
+        limits,
+    );
     match assertions.is_empty() {
         true => checks,
         false => format!("{checks}<h3>The engine's own assertions</h3>\n{assertions}"),
     }
 }
 
-fn group(kind: &str, mut rows: Vec<Row>, limits: Limits) -> String {
+fn group(id: &str, kind: &str, mut rows: Vec<Row>, limits: Limits) -> String {
     rows.sort();
     let mut counts = BTreeMap::new();
     rows.iter()
@@ -78,21 +93,17 @@ fn group(kind: &str, mut rows: Vec<Row>, limits: Limits) -> String {
     match limits.join(rows.iter().map(row), rows.len()) {
         _ if rows.is_empty() => String::new(),
         (rows, note) => {
-            let table = table(
-                &format!("{kind}-states"),
-                &[kind, "state", "evidence"],
-                &rows,
-            );
+            let table = table(id, &[kind, "state", "evidence"], &rows);
             format!("<p>{}</p>\n{table}{note}", Vec::from_iter(counts).join(" "))
         }
     }
 }
 
-/// Returns the state and the evidence of each name that `name_of` gives a failure. An unexpected
+/// Returns the state and the evidence of each name that `names_of` gives a failure. An unexpected
 /// failure replaces an expected one.
-fn failed<'a>(
+fn failed<'a, Names: IntoIterator<Item = &'a str>>(
     overview: &Overview<'a>,
-    name_of: impl Fn(&'a Failure) -> Option<&'a str>,
+    names_of: impl Fn(&'a Failure) -> Names,
 ) -> BTreeMap<&'a str, (State, String)> {
     let mut states = BTreeMap::new();
     for (state, failures) in [
@@ -102,7 +113,7 @@ fn failed<'a>(
         let mut totals = BTreeMap::new();
         for (name, runs) in failures
             .iter()
-            .filter_map(|it| Some((name_of(it)?, it.count)))
+            .flat_map(|it| names_of(it).into_iter().map(|name| (name, it.count)))
         {
             *totals.entry(name).or_insert(0) += runs;
         }
@@ -114,7 +125,14 @@ fn failed<'a>(
 }
 
 fn checks(overview: &Overview<'_>) -> Vec<Row> {
-    let failed = failed(overview, |it| Some(&it.check));
+    let failed = failed(overview, |failure| {
+        let files = overview.files.get(&failure.fingerprint);
+        let inner = files.and_then(|files| files.inner_check.as_deref());
+        inner
+            .filter(|it| *it != failure.check)
+            .into_iter()
+            .chain([&*failure.check])
+    });
     let summary = overview.summary;
     let names = overview
         .checks

@@ -24,6 +24,8 @@ pub struct FailureFiles {
     pub same_cause_as: Option<String>,
     /// The name of the violated `always` or `unreachable` assertion.
     pub assertion: Option<String>,
+    /// The check that failed inside an audit.
+    pub inner_check: Option<String>,
     /// The label and the path of each file.
     pub links: Vec<(&'static str, String)>,
 }

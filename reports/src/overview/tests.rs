@@ -60,6 +60,7 @@ fn assert_small_and_escaped(thousands: u64) {
     let page = page_of(lines, |overview| {
         let evil = "[[step]]\n<b>\"".to_owned();
         let files = FailureFiles {
+            inner_check: None,
             assertion: None,
             needs: Some("It needs <b>".to_owned()),
             same_cause_as: None,
@@ -125,6 +126,10 @@ fn each_check_and_assertion_has_its_state() {
         assert_eq!(page.matches(&row).count(), 1, "{name}");
         assert!(page.contains(&(row + state)), "{name} is not {state}");
     }
+    let (shown, folded) = page
+        .split_once("<details><summary>1 check did not apply")
+        .unwrap();
+    assert!(shown.contains("<code>terms<") && folded.contains("<code>votes<"));
 }
 
 #[test]

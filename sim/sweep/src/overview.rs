@@ -5,8 +5,9 @@ use std::fs;
 use std::path::Path;
 
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::process::FactLevel;
-use synod_check::checkers::filter::CONTRACT;
+use synod_adapter::internal::feed::Feed;
+use synod_adapter::process::{FactLevel, Subject};
+use synod_check::checkers::filter::{CONTRACT, FENCING_AUDIT, MUTUAL_EXCLUSION, STATE_MACHINE};
 use synod_check::checkers::suite::Suite;
 use synod_core::internal::run::{checks, is_check_enabled};
 use synod_reports::junit::ReplayCommand;
@@ -85,7 +86,8 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
         exists.then(|| format!("failures/{}/{name}", failure.fingerprint))
     };
     let mut files = FailureFiles::default();
-    files.assertion = stored_details(path, failure).assertion;
+    let details = stored_details(path, failure);
+    (files.assertion, files.inner_check) = (details.assertion, details.inner_check);
     files.shrunk = fs::read_to_string(folder.join(SHRUNK_FILE)).ok();
     let table = files
         .shrunk
@@ -133,9 +135,32 @@ fn availability(info: &RunInfo) -> BTreeMap<String, Availability> {
             Availability::Unavailable("turned off by `--checks client`")
         }
         CONTRACT => Availability::Uncounted,
-        _ => Availability::Counted,
+        _ => subject
+            .and_then(|it| missing_feature(it, check))
+            .map_or(Availability::Counted, Availability::Unavailable),
     };
     checks()
         .map(|check| (check.to_owned(), of(check)))
         .collect()
+}
+
+/// Says what `subject` lacks, if no scenario can give `check` any input.
+fn missing_feature(subject: &dyn Subject, check: &str) -> Option<&'static str> {
+    let platform = subject.declared_platform();
+    let mut feeds = platform.feeds.iter();
+    let (applies, reason) = match check {
+        "stream" => (feeds.any(|it| it != Feed::Queue), "needs a watch or a log"),
+        "queue" => (feeds.any(|it| it == Feed::Queue), "needs a queue"),
+        MUTUAL_EXCLUSION => (platform.has_locks, "needs a lock"),
+        STATE_MACHINE | "log-replay" => {
+            (subject.workload().is_some(), "needs a workload of your own")
+        }
+        FENCING_AUDIT | "file-leak" | "log-order" | "read-position" | "read-prefix"
+        | "session-order" => (
+            !platform.is_unmodifiable,
+            "needs an adapter inside the engine",
+        ),
+        _ => return None,
+    };
+    (!applies).then_some(reason)
 }
