@@ -36,31 +36,38 @@ fn assert_same_run(failure: &Path, file: &str, page: &str) -> Value {
 }
 
 #[test]
-fn every_file_shows_its_run_after_shrinking_has_changed_the_seed() {
+fn every_file_shows_the_run_and_the_verdict_of_its_reproducer() {
     let temp = folder();
-    // Whether shrinking takes another seed depends on the run.
-    let has_new_seed = |start: u64| {
-        let sweep =
-            "sweep safety/fault-at-first-reply --bug pages-skip-what-is-fetched --max-fail 1";
-        run(
+    write_scenario(
+        temp.path(),
+        "s",
+        "step = [{ expect = { halted = 'r1', within = '300ms' } }]",
+    );
+    let safety = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/reproducers/accept-below-promise.toml"
+    );
+    for file in ["s.toml", safety] {
+        run_with(
             temp.path(),
-            &format!("{sweep} --seeds {start}..9999 --shrink 4 --jobs 1 --out o"),
+            &["sweep", file, "--seeds", "3..4", "--out", "o"],
+            &[],
         );
         let failure = failure_in(temp.path());
         let first = assert_same_run(&failure, "repro.toml", "report.html");
         for name in ["events.txt", "tale.txt", "history.jsonl"] {
-            assert!(
-                read(&failure, name) == read(&failure.join("again"), name),
-                "{name}"
-            );
+            // The log of a replay also has the messages and the fsyncs.
+            let again = read(&failure.join("again"), name);
+            let mut lines = again.lines();
+            for line in read(&failure, name).lines() {
+                assert!(lines.any(|it| it == line), "{name}: {line}");
+            }
         }
         let shrunk = assert_same_run(&failure, "shrunk.toml", "shrunk.html");
         for key in ["verdict", "check"] {
             assert_eq!(first[key], shrunk[key]);
         }
-        first["seed"] != shrunk["seed"]
-    };
-    assert!((52..2000).step_by(200).any(has_new_seed));
+    }
 }
 
 #[test]
@@ -80,7 +87,7 @@ fn a_failure_that_does_not_recur_has_no_passing_page() {
 #[test]
 fn reproducers_keep_the_title_and_the_why() {
     let temp = folder();
-    let text = "format = 1\ntitle = 'My title'\nwhy = 'My reason'\nworkload.operations = 0\n\
+    let text = "format = 1\ntitle = 'My title'\nwhy = 'My reason'\nworkload.operations = 1\n\
                 step = [{ expect = { halted = 'r1', within = '10ms' } }]";
     // The built-in library has a `smoke/healthy-3`.
     fs::write(temp.path().join("healthy-3.toml"), text).unwrap();
@@ -95,5 +102,30 @@ fn reproducers_keep_the_title_and_the_why() {
             "{shown}"
         );
         assert!(!shown.contains("edited"), "{shown}");
+    }
+}
+
+#[test]
+fn a_shrunk_file_names_the_heal_only_if_the_failure_needs_it() {
+    for bug in ["accept-below-promise", "commit-over-hole"] {
+        let file = format!(
+            "{}/tests/reproducers/{bug}.toml",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let temp = folder();
+        run_with(
+            temp.path(),
+            &[
+                "shrink", &file, "--budget", "1", "--jobs", "1", "--out", "s.toml",
+            ],
+            &[],
+        );
+        let healed = run(temp.path(), "replay s.toml --set heal.core=all");
+        let shrunk = read(temp.path(), "s.toml");
+        assert_eq!(
+            shrunk.contains("the heal leaves"),
+            healed.status == Some(0),
+            "{shrunk}"
+        );
     }
 }

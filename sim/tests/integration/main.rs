@@ -18,6 +18,7 @@ mod golden;
 mod histories;
 mod interrupts;
 mod knobs;
+mod missing_writes;
 mod mutation;
 mod own_assertions;
 mod printed_commands;

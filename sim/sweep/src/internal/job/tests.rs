@@ -244,3 +244,12 @@ fn library_and_sweep_report_the_same_final_verdict() {
         assert_eq!(library.expected_failure.occurred(), swept.expected);
     }
 }
+
+#[test]
+fn the_page_of_a_shrunk_run_has_the_seed_of_its_file() {
+    let file = "format = 1\ntitle = 't'\nwhy = 'w'\nworkload.operations = 1\n[repro]\nscenario = 's'\nseed = 97";
+    let mut source = scenario_source::open(&Settings::default()).unwrap();
+    let original = RunRecord::blank("s", 52, Verdict::Safety);
+    let page = page_of_reproducer(source.as_mut(), file, &original, &mut TypedTrace::default());
+    assert_eq!(page.unwrap().title, "s seed 97");
+}
