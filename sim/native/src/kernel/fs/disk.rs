@@ -63,7 +63,8 @@ pub(crate) struct DiskQueue {
     pending: Option<Pending>,
     /// The results of this turn. Its handler gets them again each time that it runs.
     completed: Vec<(DiskOp, DiskResult)>,
-    fsyncs: BTreeMap<OpId, (ThreadId, InodeId)>,
+    /// The fsyncs in progress, each with its thread if that still waits.
+    fsyncs: BTreeMap<OpId, (Option<ThreadId>, InodeId)>,
     /// The threads that have submitted an fsync, with its result once it has completed.
     fsync_results: BTreeMap<ThreadId, Option<nix::Result<()>>>,
     submitted: u64,
@@ -162,16 +163,19 @@ impl DiskQueue {
             (None, Some(name)) => {
                 self.wait_for_turn()?;
                 let id = self.submit(DiskOp::Sync(name), detail).id;
-                self.fsyncs.insert(id, (self.caller, inode));
+                self.fsyncs.insert(id, (Some(self.caller), inode));
                 self.fsync_results.insert(self.caller, None);
                 Err(WAIT)
             }
         }
     }
 
-    /// Discards the result of the fsync of `thread`.
+    /// Discards the result of the fsync of `thread`. After an `execve`, another thread can have that id.
     pub fn forget(&mut self, thread: ThreadId) {
         self.fsync_results.remove(&thread);
+        for (waiter, _) in self.fsyncs.values_mut() {
+            waiter.take_if(|waiter| *waiter == thread);
+        }
     }
 
     fn submit(&mut self, op: DiskOp, detail: Option<DiskDetail>) -> DiskRequest {
@@ -204,9 +208,9 @@ impl DiskQueue {
         let ((thread, inode), result) =
             (self.fsyncs.remove(&id)?, result.map(drop).map_err(errno_of));
         // The thread may have been killed. The error still counts for the other users of the inode.
-        self.fsync_results
-            .entry(thread)
-            .and_modify(|slot| *slot = Some(result));
+        if let Some(thread) = thread {
+            self.fsync_results.insert(thread, Some(result));
+        }
         self.has_failed |= result.is_err();
         Some((inode, result.err()?))
     }
@@ -237,5 +241,25 @@ const fn errno_of(error: DiskError) -> Errno {
         DiskError::Exists => Errno::EEXIST,
         DiskError::NoSpace => Errno::ENOSPC,
         DiskError::Io => Errno::EIO,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fsync_of_a_removed_thread_does_not_answer_its_successor() {
+        let (mut disk, thread, inode) = (DiskQueue::default(), ThreadId(7), InodeId::FIRST);
+        let fsync = |disk: &mut DiskQueue| disk.fsync(inode, FileName::new("log"), None).ok();
+        disk.begin(thread);
+        assert_eq!(fsync(&mut disk), None);
+        disk.forget(thread);
+        assert_eq!(fsync(&mut disk), None);
+        let failed = disk.complete(disk.outgoing[0].id, Err(DiskError::Io));
+        assert!(failed == Some((inode, Errno::EIO)));
+        assert_eq!(fsync(&mut disk), None);
+        disk.complete(disk.outgoing[1].id, Ok(DiskOk::Done));
+        assert_eq!(fsync(&mut disk), Some(Ok(())));
     }
 }
