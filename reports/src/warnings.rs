@@ -18,7 +18,21 @@ pub const LEADER_STALL: &str = "warning:leader-stall";
 /// The key that marks a run in which the local states of a server's replicas could not be compared.
 pub const INCOMPARABLE_STATES: &str = "warning:incomparable-states";
 
-const EXPLANATIONS: [(&str, &str); 5] = [
+/// The key that marks a run in which writes did not change the local state that a server's replica reports.
+pub const CONSTANT_STATE: &str = "warning:constant-state";
+
+/// The key that marks a run in which an audit ended early, and without a result.
+pub const UNFINISHED_AUDIT: &str = "warning:unfinished-audit";
+
+const EXPLANATIONS: &[(&str, &str)] = &[
+    (
+        CONSTANT_STATE,
+        "`digest` or `client.local-get` returned the same before and after writes, so it does not show convergence",
+    ),
+    (
+        UNFINISHED_AUDIT,
+        "an audit ended without a result, at a livelock or at the limit `[end] events`",
+    ),
     (
         INCOMPARABLE_STATES,
         "convergence was not checked, because `digest` or `client.local-get` failed, returned no data or kept changing",
@@ -50,7 +64,7 @@ const EXPLANATIONS: [(&str, &str); 5] = [
 /// has no rule.
 pub const UNRECOGNISED_REPLY: &str = "warning:unrecognised-reply:";
 
-/// The most unrecognised replies that are listed.
+/// The most unrecognised replies, and the most dropped inputs, that are listed.
 const REPLIES_MAX: usize = 12;
 
 /// Returns a line for each warning in `milestones`, whose values count the noun `unit`.
@@ -64,12 +78,16 @@ pub fn lines(milestones: &BTreeMap<String, u64>, unit: &str) -> impl Iterator<It
         )
     });
     let counted = EXPLANATIONS
-        .into_iter()
+        .iter()
+        .copied()
         .filter_map(move |(key, explanation)| {
             Some(format!(
                 "warning: in {}, {explanation}",
                 count(*milestones.get(key)?, unit)
             ))
         });
-    replies.chain(counted)
+    let dropped = Family::DroppedInput.counts(milestones).take(REPLIES_MAX);
+    let dropped = dropped
+        .map(|(input, runs)| format!("warning: in {}, no check saw {input}", count(runs, "run")));
+    replies.chain(dropped).chain(counted)
 }

@@ -22,6 +22,8 @@ pub enum Family {
     LoggedError,
     /// A server's reply for which its server file has no rule.
     UnrecognisedReply,
+    /// Output of a server that no check has seen.
+    DroppedInput,
     /// A drawn knob. A run counts the steps that reached it.
     Knob,
     /// Two situations that overlapped, such as `election+full-disk`.
@@ -29,11 +31,12 @@ pub enum Family {
 }
 
 /// No prefix starts with another.
-const PREFIXES: [(Family, &str); 6] = [
+const PREFIXES: [(Family, &str); 7] = [
     (Family::Sometimes, SOMETIMES),
     (Family::Always, ALWAYS),
     (Family::LoggedError, LOGGED_ERROR),
     (Family::UnrecognisedReply, UNRECOGNISED_REPLY),
+    (Family::DroppedInput, "warning:dropped:"),
     (Family::Knob, "knob:"),
     (Family::Overlap, "overlap:"),
 ];

@@ -101,6 +101,9 @@ pub trait OperatingSystem {
     /// Returns whether those commands have yet to succeed.
     fn is_starting(&self) -> bool;
 
+    /// Returns whether a command runs that may keep the engine busy, such as a compaction or a snapshot.
+    fn is_in_maintenance(&self) -> bool;
+
     /// Returns the lines in which a copy of the engine shows the stacks of its threads.
     fn thread_stacks(&self) -> Vec<String>;
 

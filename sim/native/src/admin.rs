@@ -6,6 +6,7 @@ use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{Output, Span};
 
 use crate::blame;
+use crate::digest_output::DigestOutput;
 use crate::error::RunnerError;
 use crate::kernel::output::Stream;
 use crate::kernel::tasks::{Exit, ProcessId};
@@ -18,16 +19,12 @@ const TIMEOUT_ELECTIONS: u64 = 8;
 /// Beyond this many running commands, such a command is dropped.
 const RUNNING_MAX: usize = 4;
 
-/// The most bytes of a digest that are compared.
-const DIGEST_BYTES_MAX: usize = 1 << 20;
-
 /// The reason why a command runs.
 #[derive(Clone)]
 enum Purpose {
     Operator(Task),
     Maintenance(FaultNumber),
-    /// Has the standard output so far.
-    Digest(Vec<u8>),
+    Digest(DigestOutput),
 }
 
 #[derive(Clone)]
@@ -52,6 +49,12 @@ fn note(text: impl std::fmt::Display) -> Output {
     Output::Note(format!("(operator) {text}"))
 }
 
+fn skipped(key: &str) -> Output {
+    note(format_args!(
+        "skips `{key}`, because {RUNNING_MAX} commands are running"
+    ))
+}
+
 const fn default_timeout(local: &Placeholders<'_>) -> Span {
     Span(local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS)
 }
@@ -74,6 +77,7 @@ impl AdminCommands {
             return Ok(());
         };
         if timeout.is_none() && self.running.len() >= RUNNING_MAX {
+            out.push(skipped(key));
             self.finished.push((task, TaskOutcome::Refused));
             return Ok(());
         }
@@ -114,10 +118,12 @@ impl AdminCommands {
             MachineTask::ReadLocalState(_) => (
                 "digest",
                 local.file.digest.as_ref(),
-                Purpose::Digest(Vec::new()),
+                Purpose::Digest(DigestOutput::default()),
             ),
         };
-        if let Some(template) = template.filter(|_| self.running.len() < RUNNING_MAX) {
+        if template.is_some() && self.running.len() >= RUNNING_MAX {
+            out.push(skipped(key));
+        } else if let Some(template) = template {
             out.push(note(format_args!("runs `{key}`")));
             let timeout = default_timeout(&local).0
                 * local.clock_speed()
@@ -145,9 +151,7 @@ impl AdminCommands {
             return false;
         };
         match &mut command.purpose {
-            Purpose::Digest(output) if stream == Stream::Output => {
-                output.extend(bytes.iter().take(DIGEST_BYTES_MAX - output.len()))
-            }
+            Purpose::Digest(output) if stream == Stream::Output => output.push(bytes),
             _ => out.extend(command.log.push(bytes).iter().map(note)),
         }
         true
@@ -193,7 +197,7 @@ impl AdminCommands {
                     "",
                     Some(Observation::LocalState(
                         "the digest".to_owned(),
-                        String::from_utf8_lossy(&output).into_owned(),
+                        output.text(),
                     )),
                 ),
             };
@@ -202,6 +206,15 @@ impl AdminCommands {
                 .push(Observation::CommandEnded(format!("{table}{key}"), result));
         }
         has_news
+    }
+
+    pub fn has_maintenance(&self) -> bool {
+        self.running.iter().any(|command| {
+            matches!(
+                command.purpose,
+                Purpose::Maintenance(_) | Purpose::Operator(Task::Admin(AdminCommand::Snapshot, _))
+            )
+        })
     }
 
     pub fn deadline(&self) -> Option<u64> {

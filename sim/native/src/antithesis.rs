@@ -1,92 +1,129 @@
 //! Reads the assertions of Antithesis' SDKs, which write one JSON object per line to a file.
 
-use std::collections::BTreeSet;
+mod members;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use serde::Deserialize;
 use serde_json::Value;
-use synod_adapter::internal::{AssertionKind, Observation};
+use synod_adapter::internal::{AssertionKind, Observation, template};
 
+use self::members::Members;
+use crate::kernel::memory::SECOND;
 use crate::kernel::output::LineBuffer;
+use crate::kernel::tasks::ProcessId;
 use crate::server_log::printable;
 
-/// A longer line is ignored.
-const LINE_MAX: usize = 4 << 20;
+/// The rest of a longer line is dropped.
+const LINE_MAX: usize = 16 << 20;
+/// The characters of an unreadable line that a warning shows.
+const SHOWN_CHARACTERS: usize = 80;
+const ASSERTION_KEY: &str = "antithesis_assert";
 /// The most characters of a name, and of the details of a violation.
 const TEXT_MAX: usize = 400;
 /// The most distinct names in one process. Names are never freed.
 const NAMES_MAX: usize = 100_000;
 
-#[derive(Deserialize)]
-struct Line {
-    antithesis_assert: Assertion,
-}
-
-#[derive(Deserialize)]
-struct Assertion {
-    id: String,
-    assert_type: AssertType,
-    #[serde(default)]
-    condition: bool,
-    /// A line without a hit only declares its assertion.
-    hit: bool,
-    must_hit: bool,
-    #[serde(default)]
-    details: Value,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum AssertType {
-    Always,
-    Sometimes,
-    Reachability,
-}
-
 #[derive(Clone, Default)]
 pub(crate) struct AssertionReader {
-    unfinished: LineBuffer<LINE_MAX>,
+    /// The unfinished line of each command, and the time of its last write unless it has been read since.
+    unfinished: BTreeMap<ProcessId, (LineBuffer<LINE_MAX>, Option<u64>)>,
 }
 
 impl AssertionReader {
-    /// Adds the assertions in the lines that `bytes` completes. The SDKs also write other objects, which are ignored.
-    pub fn push(&mut self, bytes: &[u8], seen: &mut Vec<Observation>) {
-        let lines = self.unfinished.push(bytes);
-        seen.extend(lines.iter().filter_map(|line| parse(line)));
+    /// Adds the assertions that `writer` completes with `bytes`.
+    pub fn push(&mut self, writer: ProcessId, bytes: &[u8], now: u64, seen: &mut Vec<Observation>) {
+        let (mut buffer, _) = self.unfinished.remove(&writer).unwrap_or_default();
+        for line in buffer.push(bytes) {
+            read_line(&line, seen);
+        }
+        // A process may die before it writes the newline.
+        let (rest, mut found) = (buffer.unfinished(), Vec::new());
+        if rest.is_empty() || rest.ends_with(b"}") && read_objects(rest, &mut found).is_some() {
+            seen.append(&mut found);
+        } else {
+            self.unfinished.insert(writer, (buffer, Some(now)));
+        }
+    }
+
+    /// Reads the lines that have been unfinished for a second. Their ends may be in a buffer that is never flushed.
+    pub fn read_stalled(&mut self, now: u64, seen: &mut Vec<Observation>) {
+        for (buffer, written_at) in self.unfinished.values_mut() {
+            if written_at.take_if(|time| *time + SECOND <= now).is_some() {
+                read_line(buffer.unfinished(), seen);
+            }
+        }
+    }
+
+    /// Reads all unfinished lines.
+    pub fn finish(&mut self, seen: &mut Vec<Observation>) {
+        self.read_stalled(u64::MAX, seen);
     }
 }
 
-fn parse(line: &[u8]) -> Option<Observation> {
-    let assertion = serde_json::from_slice::<Line>(line).ok()?.antithesis_assert;
-    let (kind, holds) = match assertion.assert_type {
-        AssertType::Always => (AssertionKind::Always, assertion.condition),
-        AssertType::Sometimes => (AssertionKind::Sometimes, assertion.condition),
-        AssertType::Reachability if assertion.must_hit => (AssertionKind::Sometimes, true),
-        AssertType::Reachability => (AssertionKind::Unreachable, false),
+fn read_line(line: &[u8], seen: &mut Vec<Observation>) {
+    if read_objects(line, seen).is_none() {
+        let start = template(&format!("{:.SHOWN_CHARACTERS$}", printable(line)));
+        seen.push(Observation::DroppedInput(format!(
+            "the whole of an assertion, because its line does not parse: {start}"
+        )));
+    }
+}
+
+/// Returns `None` if a part of `line` is unreadable. The SDKs also write other objects, which are ignored.
+fn read_objects(line: &[u8], seen: &mut Vec<Observation>) -> Option<()> {
+    let line = String::from_utf8_lossy(line);
+    let mut rest = line.trim();
+    while !rest.is_empty() {
+        let object = Members::of(rest)?;
+        match object.values.get(ASSERTION_KEY) {
+            Some(assertion) => read_assertion(&Members::of(assertion)?, seen)?,
+            None if object.values.keys().any(|key| key.contains(ASSERTION_KEY)) => return None,
+            None => {}
+        }
+        rest = object.rest?;
+    }
+    Some(())
+}
+
+/// Returns `None` if `assertion` lacks a member that decides its meaning.
+fn read_assertion(assertion: &Members<'_>, seen: &mut Vec<Observation>) -> Option<()> {
+    let id = assertion.text("id").or_else(|| assertion.text("message"))?;
+    let is_omitted = assertion.rest.is_some() && !assertion.values.contains_key("condition");
+    let condition = assertion.truth("condition").or(is_omitted.then_some(false));
+    let (kind, holds) = match &*assertion.text("assert_type")? {
+        "always" => (AssertionKind::Always, condition?),
+        "sometimes" => (AssertionKind::Sometimes, condition?),
+        "reachability" if assertion.truth("must_hit")? => (AssertionKind::Sometimes, true),
+        "reachability" => (AssertionKind::Unreachable, false),
+        _ => return None,
     };
     // A failure's message has the name between double quotes.
     let Some(name) = intern(format!(
         "{:.TEXT_MAX$}",
-        printable(assertion.id.as_bytes()).replace('"', "'")
+        printable(id.as_bytes()).replace('"', "'")
     )) else {
-        return Some(Observation::RunnerError(format!(
+        seen.push(Observation::RunnerError(format!(
             "the server has more than {NAMES_MAX} names of assertions; a name must be constant"
         )));
+        return Some(());
     };
-    if !assertion.hit {
-        return assertion
-            .must_hit
-            .then_some(Observation::AssertionDeclared(kind, name));
+    let details = || {
+        let text = assertion.values.get("details").unwrap_or(&"null");
+        match serde_json::from_str(text) {
+            Ok(Value::Null) => String::new(),
+            Ok(details) => format!("{:.TEXT_MAX$}", details.to_string()),
+            Err(_) => format!("{:.TEXT_MAX$}", printable(text.as_bytes())),
+        }
+    };
+    // A line without a hit only declares its assertion.
+    if assertion.truth("hit")? {
+        let result = holds.then_some(()).ok_or_else(details);
+        seen.push(Observation::AssertionEvaluated(kind, name, result));
+    } else if assertion.truth("must_hit")? {
+        seen.push(Observation::AssertionDeclared(kind, name));
     }
-    let details = || match assertion.details {
-        Value::Null => String::new(),
-        details => format!("{:.TEXT_MAX$}", details.to_string()),
-    };
-    Some(Observation::AssertionEvaluated(
-        kind,
-        name,
-        holds.then_some(()).ok_or_else(details),
-    ))
+    Some(())
 }
 
 fn intern(name: String) -> Option<&'static str> {
@@ -96,4 +133,82 @@ fn intern(name: String) -> Option<&'static str> {
         names.insert(name.clone().leak());
     }
     names.get(&*name).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(condition: &str, details: &str) -> String {
+        format!(
+            r#"{{"antithesis_assert": {{"id":"a","hit":true,"assert_type":"always","condition":{condition},"details":{details}}}}}"#
+        )
+    }
+
+    fn read(writes: &[(u32, &str)]) -> Vec<&'static str> {
+        let (mut reader, mut seen) = (AssertionReader::default(), Vec::new());
+        for (writer, text) in writes {
+            reader.push(ProcessId(*writer), text.as_bytes(), 0, &mut seen);
+        }
+        reader.read_stalled(SECOND, &mut seen);
+        Vec::from_iter(seen.iter().map(|observation| match observation {
+            Observation::AssertionEvaluated(_, "a", Ok(())) => "held",
+            Observation::AssertionEvaluated(_, "a", Err(_)) => "violated",
+            Observation::DroppedInput(_) => "dropped",
+            other => panic!("{other:?}"),
+        }))
+    }
+
+    #[test]
+    fn no_details_hide_a_violation() {
+        let deep = "[".repeat(500) + &"]".repeat(500);
+        for details in [
+            "NaN",
+            r#""\ud800""#,
+            r#"{"condition":true,"é":"\"}"}"#,
+            &deep,
+        ] {
+            assert_eq!(read(&[(1, &line("false", details))]), ["violated"]);
+        }
+    }
+
+    #[test]
+    fn a_condition_can_have_any_type() {
+        for (conditions, result) in [
+            (r#"null 0 -0.0 "" [] {}"#, "violated"),
+            (r#"true 10 0.5 "0" [0]"#, "held"),
+            ("False nil", "dropped"),
+        ] {
+            for condition in conditions.split(' ') {
+                assert_eq!(read(&[(1, &line(condition, "1"))]), [result], "{condition}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_line_that_is_cut_off_is_reported_but_is_no_false_alarm() {
+        let held = line("true", "{}");
+        for end in 1..held.len() {
+            let seen = read(&[(1, &held[..end])]);
+            assert!(
+                matches!(seen[..], ["dropped"] | ["held", "dropped"]),
+                "{end}"
+            );
+        }
+        assert_eq!(read(&[(1, &line("false", "\""))]), ["violated", "dropped"]);
+    }
+
+    #[test]
+    fn the_writes_of_two_commands_do_not_mix() {
+        let (held, violated) = (line("true", "{}").repeat(2), line("false", "{}"));
+        for at in 0..violated.len() {
+            let writes = [
+                (1, &violated[..at]),
+                (2, &held),
+                (1, &violated[at..]),
+                (1, "\n"),
+            ];
+            assert_eq!(read(&writes), ["held", "held", "violated"]);
+        }
+    }
 }

@@ -33,6 +33,7 @@ mod admin;
 mod antithesis;
 mod blame;
 mod clients;
+mod digest_output;
 mod error;
 mod frames;
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! One boot of a replica's machine: passes the simulator's inputs to a kernel, and its effects back.
 
-use synod_adapter::internal::MachineTask;
+use synod_adapter::internal::{MachineTask, Observation};
 use synod_adapter::server::Task;
 use synod_adapter::{Node, Now, Output};
 
@@ -54,6 +54,8 @@ pub(crate) struct Machine {
     /// What the current step has produced, apart from its outputs.
     response: Response,
     log: ServerLog,
+    /// The indexes of the current step's outputs that are lines of `log`, in order.
+    log_outputs: Vec<usize>,
     client_log: ServerLog,
     role: Role,
     clock_speed: u64,
@@ -68,22 +70,27 @@ impl Machine {
         placeholders: Placeholders<'_>,
         entropy: [u8; 32],
     ) -> Result<Self, RunnerError> {
-        let tree = setup::prepare(server, &placeholders)?.in_memory.clone();
+        let files = setup::prepare(server, &placeholders)?;
+        let tree = files.in_memory.clone();
         let mut kernel = setup::new_kernel(server, &placeholders, tree, entropy)?;
 
         Ok(Self {
             server,
             starts_at: UPTIME + kernel.draw(START_DELAY_MAX as usize) as u64,
             kernel,
-            program: placeholders.server_program()?,
+            program: placeholders.program(&server.file.command)?,
             process: None,
             clients: Frontend::new(&server.file.client, &placeholders)?,
             commands: AdminCommands::default(),
             submitted: Vec::new(),
             assertions: AssertionReader::default(),
             startup: None,
-            response: Response::default(),
+            response: Response {
+                observations: files.findings.clone(),
+                ..Response::default()
+            },
             log: ServerLog::default(),
+            log_outputs: Vec::new(),
             client_log: ServerLog::default(),
             role: Role::Follower,
             clock_speed: placeholders.clock_speed(),
@@ -139,6 +146,19 @@ impl Machine {
                 self.startup = Startup::new(self.server.file, &replica, self.kernel.now())
             }
         }
+        let (seen, logged) = (
+            &mut self.response.observations,
+            std::mem::take(&mut self.log_outputs),
+        );
+        let is_runner_note = |index: &usize| {
+            matches!(outputs[*index], Output::Note(_)) && logged.binary_search(index).is_err()
+        };
+        seen.extend(
+            (0..outputs.len())
+                .filter(is_runner_note)
+                .map(Observation::RunnerNote),
+        );
+        self.assertions.read_stalled(self.kernel.now(), seen);
         let mut finished = std::mem::take(&mut self.commands.finished);
         if let Frontend::Connections(connections) = &mut self.clients {
             finished.append(&mut connections.finished);
@@ -166,6 +186,7 @@ impl Machine {
             role: self.role,
             received: (0..replica.setup.replicas).map(received).collect(),
             is_starting: self.startup.iter().any(|startup| !startup.is_done()),
+            is_in_maintenance: self.commands.has_maintenance(),
             ..std::mem::take(&mut self.response)
         })
     }
@@ -254,6 +275,8 @@ impl Machine {
         if let Some(process) = self.process
             && let Some(exit) = self.kernel.tasks.exit_of(process)
         {
+            self.on_server_output(b"\n", now, out);
+            self.assertions.finish(&mut self.response.observations);
             return self.report_exit(process, exit, out);
         }
         self.clients.check_program(&self.kernel, &self.client_log)
@@ -261,12 +284,11 @@ impl Machine {
 
     /// Halts the replica, unless the emulated kernel may have caused the server's exit.
     fn report_exit(
-        &mut self,
+        &self,
         process: ProcessId,
         exit: Exit,
         out: &mut Vec<Output>,
     ) -> Result<(), RunnerError> {
-        out.extend(self.log.push(b"\n").into_iter().map(Output::Note));
         let (kernel, log) = (&self.kernel, &self.log);
         if let Some(gap) =
             blame::suspects(kernel, process).find(|gap| !self.server.harmless_gaps().contains(gap))
@@ -294,7 +316,7 @@ impl Machine {
     }
 
     fn pass_on_effects(&mut self, now: Now, out: &mut Vec<Output>) {
-        for effect in self.kernel.effects.drain(..) {
+        for effect in std::mem::take(&mut self.kernel.effects) {
             match effect {
                 Effect::Store(store) => {
                     self.response.stores.push(store);
@@ -313,9 +335,12 @@ impl Machine {
                     to,
                     bytes: frames::encode(&segment, self.role),
                 }),
-                Effect::Log(_, Stream::Assertions, bytes) => self
-                    .assertions
-                    .push(&bytes, &mut self.response.observations),
+                Effect::Log(process, Stream::Assertions, bytes) => self.assertions.push(
+                    process,
+                    &bytes,
+                    self.kernel.now(),
+                    &mut self.response.observations,
+                ),
                 Effect::Log(process, _, bytes) if self.clients.is_program(process) => {
                     let lines = self.client_log.push(&bytes);
                     out.extend(
@@ -331,24 +356,28 @@ impl Machine {
                         .startup
                         .as_mut()
                         .is_some_and(|it| it.on_output(process, &bytes, out)) => {}
-                Effect::Log(_, _, bytes) => {
-                    for line in self.log.push(&bytes) {
-                        let (patterns, time) = (
-                            self.server.file.leader.as_ref(),
-                            now.wall.saturating_sub(EPOCH) / MILLISECOND,
-                        );
-                        let announced = patterns.and_then(|it| Role::announced_by(&line, it, time));
-                        self.role = announced.unwrap_or(self.role);
-                        if let Some(Role::Leader(term)) = announced {
-                            self.response.new_term = Some(term);
-                        }
-                        self.response
-                            .observations
-                            .extend(server_log::observations(self.server.file, &line));
-                        out.push(Output::Note(line));
-                    }
-                }
+                Effect::Log(_, _, bytes) => self.on_server_output(&bytes, now, out),
             }
         }
+    }
+
+    fn on_server_output(&mut self, bytes: &[u8], now: Now, out: &mut Vec<Output>) {
+        for line in self.log.push(bytes) {
+            let (patterns, time) = (
+                self.server.file.leader.as_ref(),
+                now.wall.saturating_sub(EPOCH) / MILLISECOND,
+            );
+            let announced = patterns.and_then(|it| Role::announced_by(&line, it, time));
+            self.role = announced.unwrap_or(self.role);
+            if let Some(Role::Leader(term)) = announced {
+                self.response.new_term = Some(term);
+            }
+            self.response
+                .observations
+                .extend(server_log::observations(self.server.file, &line));
+            self.log_outputs.push(out.len());
+            out.push(Output::Note(line));
+        }
+        self.response.observations.extend(self.log.take_warning());
     }
 }

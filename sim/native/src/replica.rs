@@ -176,6 +176,10 @@ impl OperatingSystem for Replica {
         self.last.is_starting
     }
 
+    fn is_in_maintenance(&self) -> bool {
+        self.last.is_in_maintenance
+    }
+
     fn thread_stacks(&self) -> Vec<String> {
         let (Some(machine), Some(signal)) =
             (&self.machine, &self.installation.server.file.stack_signal)

@@ -380,7 +380,7 @@ enum EveryReplica {
 impl ClientRules {
     pub fn replica_duty(&self) -> ReplicaDuty {
         match (self.every_replica, *self.protocol) {
-            (None | Some(EveryReplica::Replies), _) if self.lacks_store() => ReplicaDuty::None,
+            (None, _) if self.lacks_store() => ReplicaDuty::None,
             (Some(EveryReplica::Serves), _) => ReplicaDuty::Serve,
             (Some(EveryReplica::Unchecked), _) | (None, WireProtocol::Maelstrom) => {
                 ReplicaDuty::None

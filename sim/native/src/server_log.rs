@@ -11,7 +11,9 @@ use crate::kernel::output::LineBuffer;
 use crate::server_file::{LeaderPatterns, Pattern, ServerFile};
 
 /// The rest of a longer line is dropped.
-const LINE_MAX: usize = 1000;
+const LINE_MAX: usize = 64 << 10;
+/// The bytes of a line that the explanation of an exit quotes. Fingerprints depend on it.
+const QUOTED_BYTES: usize = 1000;
 /// Enough for a stack trace to leave the line that precedes it.
 const RECENT_LINES: usize = 400;
 const TAIL_LINES: usize = 12;
@@ -88,17 +90,33 @@ impl Role {
 pub(crate) struct ServerLog {
     unfinished: LineBuffer<LINE_MAX>,
     recent: VecDeque<String>,
+    has_cut_line: bool,
 }
 
 impl ServerLog {
     /// Adds output, and returns the lines that it completes, except blank ones.
     pub fn push(&mut self, bytes: &[u8]) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.unfinished.push(bytes).iter().map(|it| printable(it)));
-        lines.retain(|line| !line.is_empty());
-        self.recent.extend(lines.iter().cloned());
+        let mut lines = Vec::new();
+        for line in self.unfinished.push(bytes) {
+            self.has_cut_line |= !line.ends_with(b"\n");
+            let quoted = printable(&line[..line.len().min(QUOTED_BYTES)]);
+            self.recent
+                .extend(Some(quoted).filter(|text| !text.is_empty()));
+            lines.extend(Some(printable(&line)).filter(|text| !text.is_empty()));
+        }
         self.recent
             .drain(..self.recent.len().saturating_sub(RECENT_LINES));
         lines
+    }
+
+    /// Returns a warning if a line was cut since the last call.
+    pub fn take_warning(&mut self) -> Option<Observation> {
+        std::mem::take(&mut self.has_cut_line).then(|| {
+            Observation::DroppedInput(format!(
+                "the end of a log line that is longer than {} KiB",
+                LINE_MAX >> 10
+            ))
+        })
     }
 
     /// Returns the index of the line that best explains an exit: the message of a panic in Go or Rust, the

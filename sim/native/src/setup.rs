@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use synod_adapter::internal::{AssertionKind, Observation};
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{CLUSTER_ID, ProbeLevel};
 use synod_adapter::{EngineSettings, FileName, Node, Setup, Span};
 
+use crate::antithesis::AssertionReader;
 use crate::blame::{self, HarmlessGaps};
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
@@ -16,6 +18,7 @@ use crate::kernel::fs::{DATA, layout, mount};
 use crate::kernel::hardware::Hardware;
 use crate::kernel::memory::SECOND;
 use crate::kernel::net::Network;
+use crate::kernel::output::Stream;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
@@ -37,6 +40,8 @@ pub(crate) struct InitialFiles {
     pub on_disk: Vec<(FileName, Vec<u8>)>,
     /// The other folders, with which every boot starts.
     pub in_memory: Tree,
+    /// The assertions of the setup that are false or unreadable. Every boot reports them.
+    pub findings: Vec<Observation>,
 }
 
 /// Everything on which the [`InitialFiles`] depend.
@@ -104,10 +109,20 @@ pub(crate) fn prepare(
     if let Some(files) = cache.get(&recipe) {
         return Ok(files.clone());
     }
-    let mut in_memory = recipe.follow(server, replica)?;
+    let mut findings = Vec::new();
+    let mut in_memory = recipe.follow(server, replica, &mut findings)?;
+    findings.retain(|seen| {
+        !matches!(
+            seen,
+            Observation::AssertionDeclared(..)
+                | Observation::AssertionEvaluated(_, _, Ok(()))
+                | Observation::AssertionEvaluated(AssertionKind::Sometimes, ..)
+        )
+    });
     let files = Arc::new(InitialFiles {
         on_disk: mount::take_image(&mut in_memory),
         in_memory,
+        findings,
     });
     if cache.len() >= CACHED_MAX {
         cache.clear();
@@ -156,7 +171,12 @@ impl Recipe {
         })
     }
 
-    fn follow(&self, server: &Definition, replica: &Placeholders<'_>) -> Result<Tree, RunnerError> {
+    fn follow(
+        &self,
+        server: &Definition,
+        replica: &Placeholders<'_>,
+        seen: &mut Vec<Observation>,
+    ) -> Result<Tree, RunnerError> {
         // `init` runs again for each replica, with the same inputs and so with the same result.
         let first = Placeholders {
             node: Node(0),
@@ -166,6 +186,7 @@ impl Recipe {
             server.file,
             new_kernel(server, &first, layout::new_tree(), [0; 32])?,
             &self.init,
+            seen,
         )?;
         for [path, text] in &self.files {
             tree.put(path, Inode::file(text));
@@ -176,6 +197,7 @@ impl Recipe {
             server.file,
             new_kernel(server, replica, tree, entropy)?,
             &self.setup,
+            seen,
         )
     }
 }
@@ -184,11 +206,12 @@ fn run_all(
     file: &ServerFile,
     mut kernel: Kernel,
     programs: &[Program],
+    seen: &mut Vec<Observation>,
 ) -> Result<Tree, RunnerError> {
     let seconds = WAITING_SECONDS_MAX * u64::from(file.timeout_multiplier());
     for program in programs {
         let (process, mut log) = (kernel.start(program, DATA)?, ServerLog::default());
-        let outcome = match run(&mut kernel, process, seconds, &mut log, |_| false)? {
+        let outcome = match run(&mut kernel, process, seconds, &mut log, seen, |_| false)? {
             Some(Exit::Status(0)) => continue,
             Some(exit) => exit.to_string(),
             None => format!(
@@ -209,14 +232,16 @@ pub(crate) fn check_start(
 ) -> Result<(), RunnerError> {
     let (mut trial, port) = (trial_setup(server.file), server.file.client.port());
     (trial.1.version, trial.1.first_version) = (version, version);
+    // Each run starts the server again, and judges its assertions.
+    let seen = &mut Vec::new();
     let (replica, setup) = (server.placeholders(&trial, Node(0)), &trial.0);
     let mut kernel = new_kernel(
         server,
         &replica,
-        Recipe::of(&replica)?.follow(server, &replica)?,
+        Recipe::of(&replica)?.follow(server, &replica, seen)?,
         [0; 32],
     )?;
-    let program = replica.server_program()?;
+    let program = replica.program(&server.file.command)?;
     let mut clients = Frontend::new(&server.file.client, &replica)?;
     let process = clients.start_server(&mut kernel, &program)?;
     let mut is_up = |kernel: &mut Kernel| {
@@ -226,12 +251,12 @@ pub(crate) fn check_start(
     let [waiting, listening] = [WAITING_SECONDS_MAX, LISTENING_SECONDS_MAX]
         .map(|seconds| seconds * u64::from(server.file.timeout_multiplier()));
     let mut log = ServerLog::default();
-    run(&mut kernel, process, waiting, &mut log, |kernel| {
+    run(&mut kernel, process, waiting, &mut log, seen, |kernel| {
         is_up(kernel) || kernel.net.is_used
     })?;
-    run(&mut kernel, process, listening, &mut log, &mut is_up)?;
+    run(&mut kernel, process, listening, &mut log, seen, &mut is_up)?;
     // A server can also fail just after it has started to listen.
-    let exit = run(&mut kernel, process, 1, &mut log, |kernel| {
+    let exit = run(&mut kernel, process, 1, &mut log, seen, |kernel| {
         is_up(kernel);
         false
     })?;
@@ -271,8 +296,10 @@ fn run(
     process: ProcessId,
     seconds: u64,
     log: &mut ServerLog,
+    seen: &mut Vec<Observation>,
     mut is_done: impl FnMut(&mut Kernel) -> bool,
 ) -> Result<Option<Exit>, RunnerError> {
+    let mut assertions = AssertionReader::default();
     let mut end = kernel.now() + seconds * SECOND;
     loop {
         let start = kernel.now();
@@ -281,13 +308,20 @@ fn run(
             end += kernel.now() - start;
         }
         for effect in kernel.effects.drain(..) {
-            if let Effect::Log(_, _, bytes) = effect {
-                log.push(&bytes);
+            match effect {
+                Effect::Log(writer, Stream::Assertions, bytes) => {
+                    assertions.push(writer, &bytes, start, seen)
+                }
+                Effect::Log(_, _, bytes) => _ = log.push(&bytes),
+                _ => {}
             }
         }
         match (kernel.tasks.exit_of(process), deadline) {
             (None, Some(time)) if time < end && !is_done(kernel) => set_time(kernel, time),
-            (exit, _) => return Ok(exit),
+            (exit, _) => {
+                assertions.finish(seen);
+                return Ok(exit);
+            }
         }
     }
 }

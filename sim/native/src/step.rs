@@ -69,6 +69,7 @@ pub(crate) struct Response {
     /// By peer.
     pub received: Vec<Option<Received>>,
     pub is_starting: bool,
+    pub is_in_maintenance: bool,
 }
 
 /// Estimates the memory of one cached step, in bytes.

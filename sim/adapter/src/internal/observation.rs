@@ -25,6 +25,10 @@ pub enum Observation {
     UnrecognisedReply(String),
     /// The template of a line of the engine's log that reports an error.
     ErrorLine(String),
+    /// The description of some output of the engine that no check has seen.
+    DroppedInput(String),
+    /// The output at this index of the step is a note that is no line of the engine's own log.
+    RunnerNote(usize),
     /// A client's request was answered with an error that leaves its outcome open.
     IndefiniteReply,
     /// The engine has an assertion of this kind and name, which it may never evaluate.

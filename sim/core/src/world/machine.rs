@@ -93,6 +93,8 @@ pub(crate) struct Machine {
     pub commands: VecDeque<Command>,
     /// The `transfer` and `snapshot` programs that run on a server's machine, oldest first.
     pub admin_programs: Vec<(AdminCommand, FaultNumber)>,
+    /// See [`OperatingSystem::is_in_maintenance`].
+    pub is_in_maintenance: bool,
     /// Whether the process has had a disk error since it last acknowledged a write.
     pub has_error_since_ack: bool,
     /// How often the pause before a restart has doubled, because the new member exits until it has joined.
@@ -150,6 +152,7 @@ impl Machine {
             inbox: VecDeque::new(),
             commands: VecDeque::new(),
             admin_programs: Vec::new(),
+            is_in_maintenance: false,
             has_error_since_ack: false,
             restart_doublings: 0,
             step_time: Span(0),
@@ -264,6 +267,7 @@ impl Machine {
         self.inbox.clear();
         self.commands.clear();
         self.admin_programs.clear();
+        self.is_in_maintenance = false;
         self.has_error_since_ack = false;
         self.busy = None;
         self.paused_by.clear();

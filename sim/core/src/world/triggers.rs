@@ -130,6 +130,7 @@ impl TriggerMatcher<'_> {
             (TriggerEvent::Sometimes(name), _) => {
                 index == 0 && self.trackers.sometimes.is_fresh(node, name)
             }
+            (_, Output::Note(_)) if self.trackers.observations.is_runner_note(index) => false,
             (TriggerEvent::Logs(pattern), Output::Note(line)) => self
                 .config
                 .log_patterns

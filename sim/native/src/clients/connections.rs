@@ -212,6 +212,12 @@ impl Connections {
                 exchange.commands,
                 has_ended,
             );
+            if reply.is_none() && exchange.received.len() > REPLY_MAX {
+                self.observations.push(Observation::DroppedInput(format!(
+                    "a reply that is longer than {} MiB",
+                    REPLY_MAX >> 20
+                )));
+            }
             match &reply {
                 None if !has_ended => return true,
                 Some(reply) if reply.keeps_connection && !has_ended => self
@@ -386,7 +392,7 @@ fn answer(
         _ if *action == Action::Get => {
             ClientReply::refused(Session(0), *sequence, Refusal::Retry(None))
         }
-        _ => return,
+        _ => return seen.push(Observation::IndefiniteReply),
     };
     out.push(client_codec::reply(*client, &answer));
 }

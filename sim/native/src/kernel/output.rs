@@ -41,6 +41,10 @@ impl OutputMeter {
 pub(crate) struct LineBuffer<const MAX: usize>(Vec<u8>);
 
 impl<const MAX: usize> LineBuffer<MAX> {
+    pub fn unfinished(&self) -> &[u8] {
+        &self.0
+    }
+
     /// Adds output, and returns the lines that it completes.
     pub fn push(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
         let mut lines = Vec::new();

@@ -213,6 +213,10 @@ impl<'a> Placeholders<'a> {
         let mut environment = BTreeMap::from([
             ("PATH".to_owned(), search_path),
             ("HOME".to_owned(), TEMPORARY.to_owned()),
+            (
+                "ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(),
+                ASSERTIONS.to_owned(),
+            ),
         ]);
         environment.extend(self.file.env.iter().map(|(name, value)| {
             (
@@ -229,15 +233,5 @@ impl<'a> Placeholders<'a> {
             arguments,
             environment,
         })
-    }
-
-    /// Returns the program of `command`. Antithesis' SDKs in it write to the simulator, unless `env` says otherwise.
-    pub fn server_program(&self) -> Result<Program, RunnerError> {
-        let mut program = self.program(&self.file.command)?;
-        program
-            .environment
-            .entry("ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned())
-            .or_insert_with(|| ASSERTIONS.to_owned());
-        Ok(program)
     }
 }

@@ -150,6 +150,10 @@ impl DynCluster<'_> {
             .knobs
             .leave(|knob| self.trackers.situations.on_knob_reached(knob));
         if let Some(system) = process.operating_system() {
+            if std::mem::replace(&mut machine.is_in_maintenance, system.is_in_maintenance()) {
+                self.trackers.answers.on_disturbance();
+            }
+            self.trackers.observations.runner_notes.clear();
             for observation in system.take_observations() {
                 if let Observation::WritePosition { request, position } = observation {
                     self.clients.producers.on_position(request, position);
@@ -282,7 +286,9 @@ impl DynCluster<'_> {
                     self.environment().on_triggers_fired();
                 }
             }
-            if let Some(rarity) = &mut self.trackers.rarity {
+            if let Some(rarity) = &mut self.trackers.rarity
+                && !self.trackers.observations.is_runner_note(index)
+            {
                 rarity.record(&output);
             }
             match output {

@@ -21,6 +21,8 @@ pub(crate) struct ObservationTracker {
     pub counts: BTreeMap<Family, BTreeMap<String, u64>>,
     /// The reported values of each part of the replicas' local states.
     pub local_state: BTreeMap<String, BTreeMap<Node, String>>,
+    /// The indexes of the current step's notes that are no lines of the engine's log, in order.
+    pub runner_notes: Vec<usize>,
 }
 
 impl Trackers {
@@ -31,6 +33,8 @@ impl Trackers {
             Observation::RunnerError(error) => _ = seen.runner_error.get_or_insert(error),
             Observation::UnrecognisedReply(reply) => seen.mark(Family::UnrecognisedReply, reply),
             Observation::ErrorLine(line) => seen.mark(Family::LoggedError, line),
+            Observation::DroppedInput(input) => seen.mark(Family::DroppedInput, input),
+            Observation::RunnerNote(index) => seen.runner_notes.push(index),
             Observation::IndefiniteReply => self.answers.on_reply(node, ctx.now),
             Observation::AssertionDeclared(kind, name) => self.sometimes.declare(kind, name),
             Observation::AssertionEvaluated(kind, name, result) => {
@@ -60,6 +64,17 @@ impl Trackers {
 }
 
 impl ObservationTracker {
+    /// Returns whether the output at `index` of the current step is a note of the runner.
+    pub fn is_runner_note(&self, index: usize) -> bool {
+        self.runner_notes.binary_search(&index).is_ok()
+    }
+
+    /// Returns the keys of the warnings about dropped input.
+    pub fn dropped_input(&self) -> impl Iterator<Item = String> {
+        let inputs = self.counts.get(&Family::DroppedInput).into_iter().flatten();
+        inputs.map(|(input, _)| Family::DroppedInput.key(input))
+    }
+
     fn mark(&mut self, family: Family, line: String) {
         let lines = self.counts.entry(family).or_default();
         if lines.len() < LINES_MAX {

@@ -16,7 +16,9 @@ fn change(
     file: FileArgument,
     update: impl FnOnce(&mut Inode),
 ) -> Outcome {
-    if let Some(inode) = file.find(kernel, call)?.inode() {
+    if let Some(inode) = file.find(kernel, call)?.inode()
+        && !kernel.fs.tree[inode].takes_assertions()
+    {
         check_writable(kernel, call, inode, "")?;
         kernel.fs.tree[inode].changed = Some(kernel.fs.wall_time());
         update(&mut kernel.fs.tree[inode]);

@@ -20,6 +20,8 @@ pub(super) const OPEN_FLAGS: i32 = libc::O_NONBLOCK | libc::O_CLOEXEC;
 /// The flags that `F_SETFL` changes.
 const STATUS_FLAGS: i32 = libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME;
 const PIPE_BYTES_MAX: u64 = 1 << 20;
+/// The size of the kernel's `termios`, which is smaller than that of the C library.
+const TERMIOS_BYTES: usize = 36;
 
 pub(super) fn close(kernel: &mut Kernel, call: &Call, fd: Fd) -> Outcome {
     let closed = kernel.tasks[call.process]
@@ -147,7 +149,18 @@ pub(super) fn ioctl(
     let file = &mut kernel.files[descriptor.file];
     require(!file.has(libc::O_PATH), EBADF)?;
     let is_socket = matches!(file.object, Object::Socket(_) | Object::LocalSocket(_));
+    let takes_assertions = file
+        .inode()
+        .is_some_and(|inode| kernel.fs.tree[inode].takes_assertions());
     match request as libc::Ioctl {
+        // C's stdio flushes each line only to a terminal, and not every SDK flushes by itself.
+        libc::TCGETS if takes_assertions => return call.output(argument, &[0; TERMIOS_BYTES]),
+        libc::TCGETS2 if takes_assertions => {
+            return call.output(argument, &[0; size_of::<libc::termios2>()]);
+        }
+        libc::TIOCGWINSZ if takes_assertions => {
+            return call.output(argument, &[0; size_of::<libc::winsize>()]);
+        }
         libc::FIOCLEX => descriptor.closes_on_exec = true,
         libc::FIONCLEX => descriptor.closes_on_exec = false,
         libc::FIONBIO if call.memory.int(argument)? == 0 => file.flags &= !libc::O_NONBLOCK,

@@ -98,7 +98,7 @@ pub(super) fn size_limit(kernel: &mut Kernel, call: &Call, length: u64) -> Outco
 
 fn resize(kernel: &mut Kernel, call: &Call, inode: InodeId, length: i64) -> Outcome {
     let length = u64::try_from(length).map_err(|_| EINVAL)?;
-    if matches!(kernel.fs.tree[inode].kind, Kind::Device(Device::Assertions)) {
+    if kernel.fs.tree[inode].takes_assertions() {
         return Ok(0);
     }
     if length > kernel.fs.tree[inode].length {

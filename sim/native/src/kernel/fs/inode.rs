@@ -40,7 +40,7 @@ pub(crate) enum Device {
     Urandom = 9,
     /// `/dev/tty`. No process has a terminal.
     Terminal = 0,
-    /// Passes its input to the simulator. An SDK takes it for a file, so it can be truncated and synced.
+    /// Passes its input to the simulator. An SDK takes it for a file, so it accepts a truncation, an fsync and a `chmod`.
     Assertions = 255,
 }
 
@@ -161,6 +161,10 @@ impl Inode {
 
     pub const fn is_read_only(&self) -> bool {
         !matches!(self.volume, Volume::Disk | Volume::Memory)
+    }
+
+    pub const fn takes_assertions(&self) -> bool {
+        matches!(self.kind, Kind::Device(Device::Assertions))
     }
 
     /// Returns whether this is a directory like `/tmp`, in which the host's entries are only found by name, and
