@@ -19,7 +19,7 @@
 //! and an index in that slot's batch, written `slot.index`.
 
 pub(crate) mod agreement;
-mod always;
+pub(crate) mod always;
 pub(crate) mod appends;
 mod applied_entries;
 pub(crate) mod ballots;

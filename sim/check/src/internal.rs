@@ -3,12 +3,17 @@
 use synod_reports::fingerprint::with_note;
 use synod_reports::internal::FailureDetails;
 
+use crate::checkers::always::AlwaysChecker;
+use crate::checkers::checker::Checker;
 pub use crate::checkers::mutual_exclusion::LockChecker;
 pub use crate::feeds::history::{Change, Compaction, Cursor, DeliverySource, FeedHistory};
 pub use crate::feeds::queue::MessageCounts;
 use crate::reason::{DetailField, FailureReason, Involved};
 pub use crate::trace::shown_ballot::shown_ballot;
 use crate::verdict::RunFailure;
+
+/// The name of the check of an engine's own assertions.
+pub const ALWAYS: &str = AlwaysChecker::NAME;
 
 /// The kind of the lines about consumers in the event log.
 pub const CONSUMER_LINE: &str = "consumer";

@@ -77,6 +77,7 @@ mod instrumentation;
 pub mod io_windows;
 pub(crate) mod leaked_files;
 mod lifecycle;
+pub(crate) mod livelock;
 mod locks;
 mod lost_data;
 mod machine;

@@ -14,7 +14,8 @@ $listener = IO::Socket::INET->new(LocalPort => 80, Listen => 99);
 print STDERR "ERROR: peer $ARGV[0] is slow\nWARN: retrying after an error\n";
 while ($client = $listener->accept) {
     sysread($client, $_, 9999);
-    if (/GET/ && (-e "/tmp/hang" || $ARGV[0] eq $ARGV[1])) { push @ignored, $client; next }
+    print STDERR "halfway\n" if /HALF/;
+    if (/GET|PUSH/ && (-e "/tmp/hang" || abs(time - (stat "/tmp/nap")[9] - 2.5) < 1 || $ARGV[0] eq $ARGV[1])) { push @ignored, $client; next }
     print $client /LOCAL/ && -e "/tmp/drift" ? "+old\r\n" : -e "/tmp/refuse" ? "-MOVED\r\n" : "+OK\r\n";
     close $client;
 }"#;
@@ -36,12 +37,13 @@ digest = "sh -c 'echo {name} >&2; test -e /tmp/spoil && date +%s%N; echo same; t
 milestones = { "saw a slow peer" = 'is slow', "installed a snapshot" = 'install' }
 [maintenance]
 hang = "touch /tmp/hang"
+nap = "touch /tmp/nap"
 hang-briefly = "sh -c 'sleep 0.5; touch /tmp/hang; sleep 1.5; rm /tmp/hang'"
 refuse = "touch /tmp/refuse"
 drift = "touch /tmp/drift"
 spoil = "touch /tmp/spoil"
 rot = "touch /tmp/rot"
-unsafe = "sh -c 'cd {data}; echo >broken; sync broken; echo halfway; rm broken; sync .'"
+unsafe = "sh -c 'cd {data}; echo >broken; sync broken; perl -MIO::Socket::INET -e \"\\$s = IO::Socket::INET->new(q(127.0.0.1:80)); print \\$s q(HALF); <\\$s>\"; echo done; rm broken; sync .'"
 [client]
 protocol = "resp"
 port = 80
@@ -59,6 +61,8 @@ struct Case<'a> {
     prelude: &'a str,
     steps: &'a str,
     layers: &'a str,
+    /// Pairs of a text in the files and its replacement.
+    edits: &'a [(&'a str, &'a str)],
 }
 
 impl Case<'_> {
@@ -66,11 +70,17 @@ impl Case<'_> {
     #[track_caller]
     fn check(&self, command: &str, status: i32, text: &str) -> String {
         let folder = folder();
+        let edited = |text: String| {
+            self.edits
+                .iter()
+                .fold(text, |text, (old, new)| text.replace(old, new))
+        };
         for (name, parts) in [
             ("server.toml", [FILE, self.client]),
             ("server.pl", [self.prelude, SERVER]),
         ] {
-            fs::write(folder.path().join(name), parts.concat()).expect("the folder is writable");
+            fs::write(folder.path().join(name), edited(parts.concat()))
+                .expect("the folder is writable");
         }
         let settings = "format = 1\ntitle = 't'\nwhy = 'w'
             cluster.warm-up = true
@@ -78,10 +88,10 @@ impl Case<'_> {
             heal = { at = '3s', core = 'all', progress-within = '5s' }";
         fs::write(
             folder.path().join("s.toml"),
-            format!(
+            edited(format!(
                 "{settings}\nstep = [{}]\nlayer = [{}]",
                 self.steps, self.layers
-            ),
+            )),
         )
         .expect("the folder is writable");
         let result = run(
@@ -109,13 +119,9 @@ fn each_replica_must_do_its_duty_and_converge() {
         (unchecked, "hang", 0, "pass"),
         ("", "refuse", 0, "replica-audit 3"),
         (serves, "refuse", 1, "r2 did not answer a read"),
-        ("", "hang-briefly", 0, "pass"),
-        (
-            serves,
-            "hang-briefly",
-            1,
-            "r2 did not serve a read within 600ms",
-        ),
+        ("", "nap", 0, "pass"),
+        (serves, "hang-briefly", 0, "pass"),
+        (serves, "nap", 1, "r2 did not serve a read within 600ms"),
         (
             "",
             "rot",
@@ -156,7 +162,7 @@ fn crashes_are_aimed_at_log_lines_and_rare_operations() {
         ),
         ("kill = { replicas = 'r2', when.logs = 'never' }", 0, "pass"),
         (
-            "kill = { replicas = 'r2', when = { rare = 'log-line', nth = 2 } }",
+            "kill = { replicas = 'r2', when.rare = 'log-line' }",
             1,
             "half of 2 steps",
         ),
@@ -248,5 +254,167 @@ fn a_step_of_a_layer_that_the_server_does_not_take_gets_a_warning() {
             ..Case::default()
         }
         .check(AUDIT, 0, text);
+    }
+}
+
+#[test]
+fn only_a_line_of_the_server_fires_a_trigger() {
+    for when in ["logs = '.'", "rare = 'log-line'"] {
+        let steps = &format!(
+            "{{ at = '400ms', hold = '1s', kill = {{ replicas = 'r2', when.{when} }} }}, {}",
+            maintenance("rot")
+        );
+        // The file keeps the server from starting again.
+        let edits = &[
+            ("touch /tmp/rot", "echo rotten"),
+            ("$listener = ", "`touch broken`; $listener = "),
+        ];
+        Case {
+            steps,
+            edits,
+            ..Case::default()
+        }
+        .check("replay --only unexplained-halt --seed 0", 0, "pass");
+    }
+}
+
+#[test]
+fn an_assertion_counts_in_a_fork_in_a_buffer_and_in_any_command() {
+    let line = r#"{"antithesis_assert":{"id":"sorted","assert_type":"always","hit":true,"must_hit":true,"condition":false}}"#;
+    let report = format!("sub report {{ open(SDK, '>', $ENV{{ANTITHESIS_SDK_LOCAL_OUTPUT}}) && chmod(0644, *SDK) or return; print SDK qq({line}\\n) }}
+        report(), exit if $ARGV[0] eq 'report';");
+    for (code, edit) in [
+        ("report();", ("", "")),
+        (
+            "report() if -e 'booted'; `touch booted; sync booted .`;",
+            ("", ""),
+        ),
+        ("", ("touch /tmp/rot", "perl {folder}/server.pl report")),
+        (
+            "",
+            (
+                "options.deaf",
+                "setup = ['perl {folder}/server.pl report']\noptions.deaf",
+            ),
+        ),
+    ] {
+        Case {
+            prelude: &format!("{report}{code}"),
+            steps: &maintenance("rot"),
+            edits: &[edit],
+            ..Case::default()
+        }
+        .check(
+            "replay --only always,last-quorum-audit --seed 0",
+            1,
+            "violated the assertion \"sorted\"",
+        );
+    }
+}
+
+#[test]
+fn long_lines_are_matched_and_dropped_input_gets_a_warning() {
+    for (code, text) in [
+        (
+            r#"warn "x" x 5000, " install\n";"#,
+            "sometimes:installed a snapshot 3",
+        ),
+        (
+            r#"warn "x" x 70000, "\n";"#,
+            "log line that is longer than 64 KiB",
+        ),
+        (
+            r#"syswrite SDK, "oops\n" if -e 'booted'; `touch booted; sync booted .`;"#,
+            "its line does not parse: oops",
+        ),
+    ] {
+        Case {
+            prelude: &format!("{SDK}{code}"),
+            ..Case::default()
+        }
+        .check("replay --only last-quorum-audit --seed 0", 0, text);
+    }
+}
+
+#[test]
+fn a_digest_must_change_and_is_compared_byte_for_byte() {
+    Case::default().check(AUDIT, 0, "the same before and after writes");
+    for (outputs, text) in [
+        (
+            r#"printf \"\\376\" || printf \"\\377\""#,
+            r"`\xff` at r1, but `\xfe` at r2",
+        ),
+        ("printf x || echo x", r"`x\n` at r1, but `x` at r2"),
+        ("printf %0900d 2 || printf %0900d 1", "01` at r1, but `...0"),
+    ] {
+        Case {
+            steps: &maintenance("rot"),
+            edits: &[("echo rotten || echo fine", outputs)],
+            ..Case::default()
+        }
+        .check(AUDIT, 1, text);
+    }
+}
+
+#[test]
+fn each_replica_of_a_queue_must_do_its_duty() {
+    let queue = "protocol = 'http'\nport = 80\nretry = '^503'
+        enqueue = { request = 'POST /PUSH', body = '{value}' }
+        dequeue = { request = 'POST /pop', events = '/jobs', value = '/body', receipt = '/id' }
+        ack.request = 'DELETE /{receipt}'\n";
+    let edits = &[
+        (&FILE[FILE.find("protocol").unwrap()..], queue),
+        ("+OK", r"HTTP/1.0 200 OK\r\n\r\n{}"),
+        ("-MOVED", r"HTTP/1.0 500 Error\r\n"),
+        ("digest =", "#"),
+    ];
+    for (duty, command, status, text) in [
+        ("serves", "rot", 0, "pass"),
+        (
+            "serves",
+            "refuse",
+            1,
+            "r2 did not acknowledge a write to the queue",
+        ),
+        ("replies", "refuse", 0, "pass"),
+        (
+            "replies",
+            "hang",
+            1,
+            "r2 did not answer a write to the queue",
+        ),
+    ] {
+        Case {
+            client: &format!("every-replica = '{duty}'"),
+            steps: &maintenance(command),
+            edits,
+            ..Case::default()
+        }
+        .check(AUDIT, status, text);
+    }
+}
+
+#[test]
+fn reads_of_many_keys_get_more_time_while_they_make_progress() {
+    // A replica serves two reads in each simulated second, or nine in all.
+    for (limit, checks, status, text) in [
+        (
+            "$reads{time()}++ >= 2",
+            "final-reads,last-quorum-audit",
+            0,
+            "pass",
+        ),
+        ("$reads++ >= 9", "final-reads", 1, "final reads within 4s"),
+    ] {
+        let edits = &[
+            (r#"-e "/tmp/refuse""#, &*format!("/GET/ && {limit}")),
+            ("operations = 60, keys = 1", "operations = 1, keys = 60"),
+            ("'5s' }", "'2s' }\nnetwork.latency = '40ms'"),
+        ];
+        Case {
+            edits,
+            ..Case::default()
+        }
+        .check(&format!("replay --only {checks} --seed 0"), status, text);
     }
 }

@@ -17,6 +17,7 @@ use crate::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use crate::checkers::reference_model::{self, ReferenceModel};
 use crate::checkers::registry::{MODEL_BIT, SuiteResult, Violation};
 use crate::checkers::signal::{Signal, SignalMask};
+use crate::internal::ALWAYS;
 use crate::reason::FailureReason;
 use crate::trace::event::{Event, Stamp};
 use crate::trace::notice::Notice;
@@ -214,10 +215,12 @@ impl Suite {
         }
     }
 
-    /// Returns a suite for an audit fork. It has only the black-box checkers, with their current
+    /// Returns a suite for an audit fork. It has `always`, and the black-box checkers with their current
     /// state. Pending operations stay pending unless the fork completes them.
     #[must_use]
     pub fn auditor(&self) -> Self {
+        let always = Self::NAMES.iter().position(|name| *name == ALWAYS);
+        let kept = self.listening & (Checkers::client_visible() | always.map_or(0, |at| 1 << at));
         Self {
             replicas: self.replicas,
             reader: None,
@@ -226,9 +229,11 @@ impl Suite {
             replaced_disks: 0,
             model: ReferenceModel::new(self.replicas, false),
             checkers: self.checkers.black_box_copy(self.replicas),
-            enabled: self.listening & Checkers::client_visible(),
-            listening: self.listening & Checkers::client_visible(),
-            subscribed: self.subscribed.intersection(SignalMask::CLIENTS),
+            enabled: kept,
+            listening: kept,
+            subscribed: self
+                .subscribed
+                .intersection(SignalMask::CLIENTS.union(SignalMask::ASSERTIONS)),
             uses_model: false,
             record_buffer: Vec::new(),
             violation: self.violation.clone(),

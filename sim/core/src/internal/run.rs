@@ -41,7 +41,7 @@ use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{PORT, RunFailure, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_reports::warnings::INCOMPARABLE_STATES;
+use synod_reports::warnings::UNFINISHED_AUDIT;
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::pct::PctScheduler;
 use synod_scenario::choices::{Branch, DecisionSource, SeededSource, Strategy};
@@ -534,9 +534,13 @@ impl<J: TestOracle> Run<J> {
         record.unmatched = self.unmatched();
         record.faults = frozen.faults;
         record.milestones = frozen.milestones;
-        if self.has_incomparable_states {
-            record.milestones.insert(INCOMPARABLE_STATES.to_owned(), 1);
+        if !matches!(record.verdict, Verdict::Pass | Verdict::Excused) {
+            // The audit may be the reason for this verdict.
+            self.audit_warnings.remove(UNFINISHED_AUDIT);
         }
+        let dropped = self.world.observations().dropped_input();
+        let warnings = dropped.chain(std::mem::take(&mut self.audit_warnings));
+        record.milestones.extend(warnings.map(|key| (key, 1)));
         // The injected bug may cause a failure after the counters were fixed.
         let bug = match record.verdict {
             Verdict::Pass => frozen.bug,

@@ -289,7 +289,10 @@ impl Clients {
         if request.purpose == Purpose::Audit && state.registrations > UNPACED_SESSIONS_MAX {
             request.next_try += Span(client::BACKOFF.0 * state.requests.len() as u64);
         }
-        let is_routed = matches!(request.purpose, Purpose::Script(_) | Purpose::Audit);
+        let is_routed = matches!(
+            request.purpose,
+            Purpose::Script(_) | Purpose::Audit | Purpose::Marker(_)
+        );
         if let Some((node, mode)) = self.route.take_if(|_| is_routed) {
             request.only_to = Some(node);
             request.read_mode = mode.map(|mode| self.weak_reads.at_newest_position(mode));
@@ -365,6 +368,12 @@ impl Clients {
     pub fn open_for(&self, purpose: Purpose) -> usize {
         let requests = self.each.iter().flat_map(|state| &state.requests);
         requests.filter(|it| it.purpose == purpose).count()
+    }
+
+    /// Returns how often the open requests have been sent in all.
+    pub fn open_attempts(&self) -> u64 {
+        let requests = self.each.iter().flat_map(|state| &state.requests);
+        requests.map(|request| u64::from(request.attempts)).sum()
     }
 
     /// Returns whether an open request goes only to `node`.

@@ -66,7 +66,7 @@ impl FencingFault {
     }
 
     /// Returns whether the acceptor loses synced data.
-    pub(super) const fn loses_data(self) -> bool {
+    pub(crate) const fn loses_data(self) -> bool {
         matches!(self, Self::Rot | Self::OneRots | Self::DiskLoss)
     }
 

@@ -26,7 +26,7 @@ pub enum QuorumReadResult {
     TooFew(Vec<String>),
     /// The observer ended the run.
     Ended,
-    /// The fork used up the event budget of a whole run.
+    /// The fork used up the event budget of a whole run, or met a livelock that would.
     OutOfEvents,
 }
 

@@ -3,6 +3,8 @@
 //! Clients avoid a replica that hangs, so the other checks pass as long as a quorum works. A fork first shows that
 //! the cluster is available. If it is not, the audit has no finding, and leaves the stall to the `progress` check.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::Node;
 use synod_adapter::internal::feed::Feed;
 use synod_adapter::internal::{MachineTask, ReplicaDuty};
@@ -10,6 +12,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use synod_scenario::internal::fault::NonCoreFault;
 
+use super::clients::checks::READS_PER_PERIOD;
 use super::clients::client::{OnRefusal, Purpose, RequestParameters};
 use super::cluster::DynCluster;
 use super::consumers::drain;
@@ -19,6 +22,9 @@ use super::simulation::DynSimulation;
 
 /// In a quiet period, a read gets this multiple of the latency of a write, on top of its bound.
 const WRITE_LATENCIES: u64 = 4;
+
+/// The values of each part of a local state, by replica.
+type LocalStates = BTreeMap<String, BTreeMap<Node, String>>;
 
 /// The point of a run at which its replicas are audited.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,12 +37,16 @@ pub(crate) enum Occasion {
 #[derive(PartialEq)]
 pub(crate) enum Finding {
     Silent(Node),
+    /// A replica of an engine without a store does not do its duty for a write to this feed.
+    WriteUnanswered(Feed, Node),
     /// A replica does not deliver the newest event of this feed.
     Unserved(Feed, Node),
     /// Two replicas keep these different values of a part of their local states.
     Differs(String, [(Node, String); 2]),
     /// A local state is missing or empty, or keeps changing. This is only a warning.
     Incomparable,
+    /// Writes do not change a local state. This is only a warning.
+    Constant,
 }
 
 /// Returns the replicas that must serve a read promptly. Any other may still be recovering from a fault.
@@ -46,6 +56,7 @@ pub(super) fn settled_replicas(cluster: &DynCluster<'_>) -> Vec<Node> {
         &cluster.config.plan.network,
     );
     let is_quiet = cluster.machines.are_serving(&nodes)
+        && !has_maintenance(cluster)
         && !cluster.membership.is_active
         && network.loss == 0
         && network.corrupt == 0
@@ -53,6 +64,13 @@ pub(super) fn settled_replicas(cluster: &DynCluster<'_>) -> Vec<Node> {
     let since = cluster.nemesis.last_disturbance(cluster.ctx.now);
     nodes.retain(|node| is_quiet && cluster.trackers.answers.has_served_since(*node, since));
     nodes
+}
+
+fn has_maintenance(cluster: &DynCluster<'_>) -> bool {
+    cluster
+        .machines
+        .iter()
+        .any(|(_, machine)| machine.is_in_maintenance)
 }
 
 /// A fresh copy of a simulation, and the replicas to audit in it.
@@ -77,16 +95,112 @@ impl ReplicaFork<'_, '_> {
             self.require(AuditRound::write_once)?;
             self.within =
                 self.within + Span((self.sim.cluster.ctx.now - start).0 * WRITE_LATENCIES);
-            return self.silent_replica(first);
+            return self
+                .silent_replica(first)
+                .or_else(|| self.unanswered_write());
+        }
+        // Each command has a timeout.
+        while has_maintenance(&self.sim.cluster) {
+            self.sim.advance_audit().then_some(())?;
         }
         self.require(AuditRound::read_all_keys)?;
-        self.silent_replica(first)
+        if let Some(silent) = self
+            .silent_replica(first)
             .or_else(|| self.silent_replica(rest))
-            .or_else(|| self.lasting_difference(&keys))
+        {
+            return Some(silent);
+        }
+        let convergence = self.lasting_difference(&keys);
+        if matches!(convergence, Some(Finding::Differs(..))) {
+            return convergence;
+        }
+        // The remaining parts write, which could help a replica to converge.
+        let states = std::mem::take(&mut self.sim.cluster.trackers.observations.local_state);
+        self.unanswered_write()
             .or_else(|| self.unserved_stream())
+            .or(convergence)
+            .or_else(|| self.constant_state(&keys, states))
     }
 
-    /// Drains the feeds with consumers that stay at their replica. This writes, so it comes last.
+    /// Writes to a feed at each replica, if the engine has no key to read. A dequeue would not do, because it may
+    /// wait for a message. A replica can serve a log without taking writes, which [`Self::unserved_stream`] checks.
+    fn unanswered_write(&mut self) -> Option<Finding> {
+        let cluster = &self.sim.cluster;
+        let platform = cluster.config.platform;
+        let mut feeds = cluster.clients.producers.histories.keys().copied();
+        let feed = match platform.replica_duty {
+            ReplicaDuty::Serve if platform.lacks_store => {
+                feeds.find(|feed| *feed == Feed::Queue)?
+            }
+            ReplicaDuty::Reply if platform.lacks_store => feeds.next()?,
+            _ => return None,
+        };
+        self.require(AuditRound::write_once)?;
+        let (start, client) = (
+            self.sim.cluster.ctx.now,
+            self.sim.client_checks.audit_reader(),
+        );
+        let is_silent = |cluster: &DynCluster<'_>, node| {
+            let has_answered = match platform.replica_duty {
+                ReplicaDuty::Serve => cluster.trackers.answers.has_served_since(node, start),
+                _ => cluster.trackers.answers.has_replied_since(node, start),
+            };
+            !has_answered && is_running_member(cluster, node)
+        };
+        let mut silent = self.nodes.to_vec();
+        let end = start + self.within;
+        while !silent.is_empty() && self.sim.cluster.ctx.now < end {
+            let cluster = &mut self.sim.cluster;
+            for node in &silent {
+                if !cluster.clients.awaits(*node) {
+                    cluster.clients.route = Some((*node, None));
+                    let (ctx, network) = (&mut cluster.ctx, &mut cluster.network);
+                    cluster
+                        .clients
+                        .submit_marker(ctx, network, client, feed, self.within);
+                }
+            }
+            let retry_at = end.min(cluster.ctx.now + cluster.config.min_election_timeout());
+            self.run_until(retry_at, |cluster| {
+                !silent.iter().any(|node| is_silent(cluster, *node))
+            })?;
+            silent.retain(|node| is_silent(&self.sim.cluster, *node));
+        }
+        let cluster = &mut self.sim.cluster;
+        cluster.clients.close(&mut cluster.ctx);
+        Some(Finding::WriteUnanswered(feed, *silent.first()?))
+    }
+
+    /// Writes at growing intervals, until the digest and a key have changed at one of the converged replicas.
+    fn constant_state(&mut self, keys: &[Text], mut before: LocalStates) -> Option<Finding> {
+        let node = *before.values().next()?.keys().next()?;
+        let config = &self.sim.cluster.config;
+        let sources =
+            usize::from(config.platform.has_digest) + usize::from(config.platform.has_local_reads);
+        let (mut pause, end) = (
+            Span(config.min_election_timeout().0.div_ceil(4)),
+            self.sim.cluster.ctx.now + self.within,
+        );
+        while self.sim.cluster.ctx.now < end {
+            self.require(AuditRound::write_once)?;
+            self.run_until(end.min(self.sim.cluster.ctx.now + pause), |_| false)?;
+            self.read_states(&[node], keys)
+                .filter(|is_complete| *is_complete)?;
+            let after = std::mem::take(&mut self.sim.cluster.trackers.observations.local_state);
+            let parts = before.values().zip(after.values());
+            if parts
+                .filter(|(old, new)| old.get(&node) != new.get(&node))
+                .count()
+                >= sources
+            {
+                return None;
+            }
+            (before, pause) = (after, pause + pause);
+        }
+        Some(Finding::Constant)
+    }
+
+    /// Drains the feeds with consumers that stay at their replica.
     fn unserved_stream(&mut self) -> Option<Finding> {
         let cluster = &mut self.sim.cluster;
         if cluster.config.platform.replica_duty != ReplicaDuty::Serve
@@ -120,7 +234,7 @@ impl ReplicaFork<'_, '_> {
                 self.sim.run_until(end);
                 break;
             }
-            if !self.sim.has_events_left() || !self.sim.advance() {
+            if !self.sim.advance_audit() {
                 return None;
             }
         }
@@ -135,13 +249,14 @@ impl ReplicaFork<'_, '_> {
             ReplicaDuty::Reply | ReplicaDuty::ReplyIfUsual => OnRefusal::Fail,
             ReplicaDuty::Serve => OnRefusal::Retry,
         };
+        let periods = (1 + keys.len() / READS_PER_PERIOD) as u64;
         for node in nodes {
             for key in keys {
                 let read = RequestParameters::read(
                     self.sim.client_checks.audit_reader(),
                     key.clone(),
                     Purpose::Audit,
-                    self.within + Span(1),
+                    Span(self.within.0.saturating_mul(periods)) + Span(1),
                 );
                 cluster.clients.route = Some((*node, None));
                 cluster.submit(RequestParameters { on_refusal, ..read });
@@ -164,7 +279,14 @@ impl ReplicaFork<'_, '_> {
                     && is_running_member(cluster, *node)
             })
         };
-        self.run_until(start + self.within, |cluster| silent(cluster).is_none())?;
+        for _ in 0..periods {
+            let cluster = &self.sim.cluster;
+            let (end, earlier) = (cluster.ctx.now + self.within, cluster.clients.acknowledged);
+            self.run_until(end, |cluster| silent(cluster).is_none())?;
+            if self.sim.cluster.clients.acknowledged < earlier + READS_PER_PERIOD as u64 {
+                break;
+            }
+        }
         let cluster = &mut self.sim.cluster;
         let finding = silent(cluster).map(Finding::Silent);
         cluster.clients.close(&mut cluster.ctx);
@@ -194,14 +316,14 @@ impl ReplicaFork<'_, '_> {
         }
     }
 
-    /// Reads the local states once. A replica that reports no value is left out.
-    fn difference(&mut self, keys: &[Text]) -> Option<Finding> {
+    /// Has `nodes` report their local states. Returns whether all parts have arrived, or `None` if the fork ends.
+    fn read_states(&mut self, nodes: &[Node], keys: &[Text]) -> Option<bool> {
         let cluster = &mut self.sim.cluster;
         let platform = cluster.config.platform;
         let parts =
             usize::from(platform.has_digest) + usize::from(platform.has_local_reads) * keys.len();
         let nodes = Vec::from_iter(
-            self.nodes
+            nodes
                 .iter()
                 .filter(|node| parts > 0 && is_running_member(cluster, **node)),
         );
@@ -215,8 +337,14 @@ impl ReplicaFork<'_, '_> {
             reports.map(|values| values.len()).sum::<usize>() >= parts * nodes.len()
         };
         self.run_until(end, is_complete)?;
-        let is_complete = is_complete(&self.sim.cluster);
-        let state = std::mem::take(&mut self.sim.cluster.trackers.observations.local_state);
+        Some(is_complete(&self.sim.cluster))
+    }
+
+    /// Reads the local states once. A replica that reports no value is left out.
+    fn difference(&mut self, keys: &[Text]) -> Option<Finding> {
+        let is_complete = self.read_states(self.nodes, keys)?;
+        let platform = self.sim.cluster.config.platform;
+        let state = self.sim.cluster.trackers.observations.local_state.clone();
         let with_data = state
             .values()
             .filter(|values| values.values().any(|value| !value.trim().is_empty()));

@@ -11,7 +11,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
 
-use super::clients::checks::ClientChecks;
+use super::clients::checks::{ClientChecks, READS_PER_PERIOD};
 use super::clients::client::{Purpose, RequestParameters};
 use super::clients::workload::Keys;
 use super::cluster::Cluster;
@@ -19,6 +19,7 @@ use super::config::RunConfig;
 use super::consumers::{self, drain};
 use super::context::DynObserver;
 use super::faults::FaultInjector;
+use super::livelock::LivelockDetector;
 use super::locks;
 use super::machine::Machines;
 use super::nemesis::RunPhase;
@@ -32,6 +33,8 @@ pub(super) struct Simulation<O: ?Sized> {
     pub script: ScriptCursor,
     pub operator: Operator,
     pub client_checks: ClientChecks,
+    /// Checks only the events of an audit.
+    pub livelock: LivelockDetector,
     /// Must be the last field, because it holds the observer.
     pub cluster: Cluster<O>,
 }
@@ -56,6 +59,7 @@ impl Simulation<()> {
             script: ScriptCursor::default(),
             operator: Operator::new(&cluster.config),
             client_checks,
+            livelock: LivelockDetector::default(),
             cluster,
         }
     }
@@ -65,12 +69,19 @@ impl Simulation<()> {
             script: self.script,
             operator: self.operator,
             client_checks: self.client_checks,
+            livelock: self.livelock,
             cluster: self.cluster.with_observer(observer),
         }
     }
 }
 
 impl<O: ?Sized> Simulation<O> {
+    /// Returns whether an audit has met a livelock, or has used up the event budget.
+    pub fn is_exhausted(&self) -> bool {
+        self.livelock.found.is_some()
+            || self.cluster.ctx.counters.events >= self.cluster.config.plan.end.events
+    }
+
     /// Returns whether the observer or the runner has ended the run, or an expectation has failed.
     pub const fn has_ended(&self) -> bool {
         self.cluster.ctx.stopped_by_observer
@@ -193,6 +204,7 @@ impl<'o> DynSimulation<'o> {
             script: self.script.clone(),
             operator: self.operator.clone(),
             client_checks: self.client_checks.clone(),
+            livelock: LivelockDetector::default(),
         })
     }
 
@@ -219,7 +231,10 @@ impl<'o> DynSimulation<'o> {
         cluster.ctx.now = time;
         cluster.ctx.counters.events += 1;
         match event {
-            ScheduledEvent::Deliver(packet) => cluster.on_arrival(packet),
+            ScheduledEvent::Deliver(packet) => {
+                self.livelock.arrivals += 1;
+                cluster.on_arrival(packet);
+            }
             ScheduledEvent::Disk(op) => cluster.on_disk_completion(op),
             ScheduledEvent::LateWrite(node, ticket) => {
                 cluster.machines[node].disk.apply_detached_write(ticket)
@@ -297,8 +312,7 @@ impl<'o> DynSimulation<'o> {
         let are_ready = |all: &Machines| all.iter().all(|(_, it)| it.banished || it.ready);
         while !are_ready(&self.cluster.machines)
             && self.cluster.ctx.has_event_by(end)
-            && self.has_events_left()
-            && self.advance()
+            && self.advance_audit()
         {}
     }
 
@@ -306,15 +320,37 @@ impl<'o> DynSimulation<'o> {
     /// false if the run ends or uses up its event budget first.
     pub fn run_until_finished(&mut self, requests: usize, end: Instant) -> bool {
         while self.client_checks.finished.len() < requests && self.cluster.ctx.has_event_by(end) {
-            if !self.has_events_left() || !self.advance() {
+            if !self.advance_audit() {
                 return false;
             }
         }
         true
     }
 
-    pub fn has_events_left(&self) -> bool {
-        self.cluster.ctx.counters.events < self.cluster.config.plan.end.events
+    /// Like [`Self::advance`], but also returns false at a livelock and at the end of the event budget.
+    pub fn advance_audit(&mut self) -> bool {
+        if self.is_exhausted() || !self.advance() {
+            return false;
+        }
+        self.livelock.on_event(&self.cluster);
+        true
+    }
+
+    /// Returns whether the reads of this round, whose deadline has come, may continue until `end`.
+    pub fn extend_reads(&mut self, end: Instant) -> bool {
+        let (checks, cluster) = (&mut self.client_checks, &mut self.cluster);
+        let succeeded = checks.succeeded();
+        let has_unread_keys = checks.unsuccessful() + cluster.clients.open_for(Purpose::Audit) > 0;
+        if !has_unread_keys || succeeded < checks.succeeded_earlier + READS_PER_PERIOD {
+            return false;
+        }
+        checks.succeeded_earlier = succeeded;
+        // The drain may have waited behind the reads.
+        if cluster.consumers.drain_symptom.take().is_some() {
+            let within = end - cluster.ctx.now;
+            drain::start(cluster, within);
+        }
+        true
     }
 
     fn route_finished_tasks(&mut self) {

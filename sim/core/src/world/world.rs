@@ -33,6 +33,7 @@ use super::fencing_audit::{FencingFault, FencingSample};
 use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
 use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
+use super::livelock::Livelock;
 use super::nemesis::FENCING_FAULT;
 use super::nemesis::RunPhase;
 use super::operator::log::MembershipLog;
@@ -519,6 +520,11 @@ impl<O: Observer> World<O> {
         self.sim_mut().start_full_read(timeout)
     }
 
+    /// Returns whether the reads of this round, whose deadline has come, may continue until `end`.
+    pub(crate) fn extend_reads(&mut self, end: Instant) -> bool {
+        self.sim_mut().extend_reads(end)
+    }
+
     /// Returns the reason why the last drain did not finish.
     pub(crate) fn drain_symptom(&self) -> Option<String> {
         self.sim.cluster.consumers.drain_symptom.clone()
@@ -820,6 +826,15 @@ impl<O: Observer> World<O> {
         let cluster = self.cluster();
         let choose = || quorum_audit::quorum_to_audit_further(&cluster.trackers, quorums, turn);
         cluster.audits.is_targeted().then(choose)?
+    }
+
+    /// Returns whether this fork has met a livelock, or has used up the event budget.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.sim.is_exhausted()
+    }
+
+    pub(crate) const fn livelock(&self) -> Option<Livelock> {
+        self.sim.livelock.found
     }
 
     /// Adds the injected-bug counts of `fork` to this world. `before` is the result of

@@ -228,7 +228,9 @@ fn an_audit_has_a_budget_of_events() {
         after: Span(1),
         defect: Defect::Spin,
     };
-    let found = verdict(testing::plan(3), &SPINS);
+    let mut plan = testing::plan(3);
+    plan.end.events = 50_000;
+    let found = verdict(plan, &SPINS);
     assert_eq!(
         (found.0, &*found.1, &*found.2),
         (
@@ -237,5 +239,43 @@ fn an_audit_has_a_budget_of_events() {
             "the audit of the quorum r1, r2 used up the run's event budget before it had read \
              every key"
         )
+    );
+}
+
+fn broken(defect: Defect) -> &'static Broken {
+    Box::leak(Box::new(Broken {
+        after: Span(1),
+        defect,
+    }))
+}
+
+#[test]
+fn a_livelock_in_an_audit_is_a_liveness_failure() {
+    for (defect, replicas, text) in [
+        (Defect::Spin, 1, "time did not advance"),
+        (Defect::Echo, 3, "keep answering each other"),
+    ] {
+        let (class, check, message) = verdict(testing::plan(replicas), broken(defect));
+        assert_eq!(
+            (class, &*check),
+            ("liveness", LAST_QUORUM_AUDIT),
+            "{message}"
+        );
+        assert!(message.contains(text), "{message}");
+    }
+}
+
+#[test]
+fn a_halt_in_a_fork_fails_the_run_although_the_cluster_recovers() {
+    // Some ends of these faults start a recovery audit.
+    let pause = Fault::on("pause", ReplicaTarget::Nodes(vec![Node(1)]));
+    let plan = testing::with(&Vec::from_iter(
+        (1..150).map(|at| (at * 5, 1, pause.clone())),
+    ));
+    let (_, check, message) = verdict(plan, broken(Defect::HaltInFork));
+    assert_eq!(check, UNEXPLAINED_HALT, "{message}");
+    assert!(
+        message.contains("in a fork where all faults ended"),
+        "{message}"
     );
 }

@@ -29,16 +29,21 @@ pub(super) enum Defect {
     StrayReply,
     /// Keeps its deadline in the past, if it boots after the start time, as it does in an audit.
     Spin,
+    /// After such a boot, only answers each input with two messages to each of two peers.
+    Echo,
     /// Panics when it is dropped.
     Drop,
     /// Panics only in a copy.
     Fork { is_copy: bool },
+    /// Halts only in a copy of the first process of r3.
+    HaltInFork,
 }
 
 struct BrokenProcess {
     inner: Box<dyn Process>,
     after: Span,
     defect: Defect,
+    node: Node,
     begins_late: bool,
 }
 
@@ -46,6 +51,13 @@ impl Process for BrokenProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let is_late = now.wall >= EPOCH + self.after.0;
         self.begins_late |= is_late && matches!(input, Input::Boot { .. });
+        if self.begins_late && matches!(self.defect, Defect::Echo) {
+            let others = (0..3).map(Node).filter(|to| *to != self.node);
+            return out.extend(others.flat_map(|to| [to; 2]).map(|to| Output::Send {
+                to,
+                bytes: b"echo"[..].into(),
+            }));
+        }
         self.inner.step(now, input, out);
         if !is_late {
             return;
@@ -74,24 +86,28 @@ impl Process for BrokenProcess {
                 to: Client(199),
                 bytes: b"hello"[..].into(),
             }),
-            Defect::Spin | Defect::Drop => {}
+            Defect::Spin | Defect::Echo | Defect::Drop | Defect::HaltInFork => {}
         }
     }
 
     fn deadline(&self) -> Option<u64> {
         match self.defect {
             Defect::Spin if self.begins_late => Some(0),
+            Defect::Echo if self.begins_late => None,
             _ => self.inner.deadline(),
         }
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {
-        let Defect::Fork { .. } = self.defect else {
-            return None;
+        let defect = match self.defect {
+            Defect::Fork { .. } => Defect::Fork { is_copy: true },
+            Defect::HaltInFork if self.node == Node(2) && !self.begins_late => Defect::Halt,
+            Defect::HaltInFork => Defect::HaltInFork,
+            _ => return None,
         };
         Some(Box::new(Self {
             inner: self.inner.fork()?,
-            defect: Defect::Fork { is_copy: true },
+            defect,
             ..*self
         }))
     }
@@ -120,6 +136,7 @@ impl Subject for Broken {
             inner: PrimaryCopy.make(setup, node),
             after: self.after,
             defect: self.defect,
+            node,
             begins_late: false,
         })
     }

@@ -1,18 +1,22 @@
 //! The fault phase, and the last-quorum audit that it starts at sampled acknowledgements.
 
+use std::ops::ControlFlow;
+
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::LAST_QUORUM_AUDIT;
-use synod_check::internal::with_detail;
+use synod_check::internal::{ALWAYS, with_detail};
 use synod_check::panics::catch_panic;
 use synod_check::reason::FailureReason;
+use synod_check::trace::event::{Event, Stamp};
+use synod_check::trace::notice::Notice;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult, check_fork};
+use super::state::{Run, StepResult, check_fork, found_in_fork};
 use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
 use crate::world::world::World;
@@ -33,6 +37,8 @@ synod_check::reasons! {
     ) =
         "after {outage} on all replicas, the quorum {members} on its own did not answer \
          {requests} within {within}: {symptoms}";
+    quorum_livelock(outage: Cause, members: Detail, livelock: Cause) =
+        "after {outage} on all replicas, the quorum {members} on its own is in a livelock: {livelock}";
     old_copy_voted(node: Replica, members: Detail) =
         "{node} started from an old copy of its disk and was not refused: the quorum {members} on its own \
          answered every read";
@@ -46,12 +52,35 @@ synod_check::reasons! {
 /// The time that an audited quorum has to answer, in maximum election timeouts.
 const AUDIT_TIMEOUT_ELECTIONS: u64 = 20;
 
+const OUTAGE: &str = "all replicas lost power";
+
 /// A power loss of all replicas in a last-quorum audit.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Outage {
     First,
     /// The loss after a quorum has answered the reads that follow the first.
     Second,
+}
+
+/// Passes on only the engine's assertions, for a fork in which any answer is wrong.
+#[derive(Clone)]
+struct AssertionFilter<A>(A);
+
+impl<A: Observer> Observer for AssertionFilter<A> {
+    fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        match notice {
+            Notice::Assertion { .. } => self.0.on_notice(stamp, notice),
+            _ => ControlFlow::Continue(()),
+        }
+    }
+}
+
+fn found_after_outage(violation: RunFailure) -> RunFailure {
+    found_in_fork(violation, OUTAGE)
 }
 
 /// Runs the recoveries of `fork`, reads every key and then writes once.
@@ -119,14 +148,19 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         self.quorum_audits += 1;
+        let auditor = AssertionFilter(self.world.observer().0.auditor(&[]));
         let (within, mut fork) = (
             self.audit_timeout(),
-            self.world.fork_with_outage(quorum, ()),
+            self.world.fork_with_outage(quorum, auditor),
         );
         let answered = self.in_fork(&mut fork, (0, 0), &describe_survivors(quorum), |fork| {
             fork.run_recoveries();
             fork.read_all_keys(within)
         })?;
+        if let Some(violation) = fork.observer().0.failure() {
+            self.record_quorum_audit(quorum, within, Outage::First);
+            return Err(found_after_outage(violation));
+        }
         if answered != QuorumReadResult::All {
             return Ok(());
         }
@@ -177,7 +211,13 @@ impl<J: TestOracle> Run<J> {
                         break;
                     }
                 }
-                Err((outage, failure)) => failed = failed.or(Some((quorum, outage, failure))),
+                Err((outage, failure)) => {
+                    failed = failed.or(Some((quorum, outage, failure)));
+                    // Each further quorum could take a whole event budget too.
+                    if self.has_endless_audit {
+                        break;
+                    }
+                }
             }
         }
         let Some((quorum, outage, failure)) = failed else {
@@ -195,10 +235,13 @@ impl<J: TestOracle> Run<J> {
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
         let auditor = self.world.observer().0.auditor(&self.world.sent());
         let mut recovered = self.world.fork_with_outage(&all, auditor);
-        let description = "all replicas lost power";
-        if let Err(failure) =
-            self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries)
-        {
+        let result = self.in_fork(&mut recovered, (0, 0), OUTAGE, World::run_recoveries);
+        // The replica that has violated an assertion may be in none of the audited quorums.
+        let assertion = recovered
+            .observer()
+            .failure()
+            .filter(|wrong| wrong.check == ALWAYS);
+        if let Some(failure) = result.err().or(assertion.map(found_after_outage)) {
             self.check_history_before(LAST_QUORUM_AUDIT)?;
             self.record_quorum_audit(&all, within, Outage::First);
             return Err(failure);
@@ -272,6 +315,7 @@ impl<J: TestOracle> Run<J> {
         match check_fork(fork.observer_mut(), &answered) {
             None => {}
             Some(wrong) if fails_without_cluster(wrong.check) => return Err(wrong),
+            Some(wrong) if wrong.check == ALWAYS => return Err(found_after_outage(wrong)),
             Some(wrong) if wrong.class == Verdict::Safety => {
                 let reason = quorum_wrong_result(cause, members, wrong.check.into(), wrong.reason);
                 return Err(failure(Verdict::Safety, reason));
@@ -289,8 +333,27 @@ impl<J: TestOracle> Run<J> {
         }
         match (answered?, owed) {
             (QuorumReadResult::OutOfEvents, _) => {
-                let reason = quorum_out_of_events(members);
-                Err(failure(Verdict::Inconclusive, reason))
+                let Some(livelock) = fork.livelock() else {
+                    return Err(failure(
+                        Verdict::Inconclusive,
+                        quorum_out_of_events(members),
+                    ));
+                };
+                let class = match owed {
+                    RequiredAvailability::Answers => Verdict::Liveness,
+                    _ => Verdict::Inconclusive,
+                };
+                Err(failure(
+                    class,
+                    quorum_livelock(cause, members, livelock.reason()),
+                ))
+            }
+            (QuorumReadResult::All, RequiredAvailability::Answers)
+                if fork
+                    .unexplained_halt()
+                    .is_some_and(|halt| quorum.contains(&halt.node)) =>
+            {
+                self.check_world_of(fork).map_err(found_after_outage)
             }
             (QuorumReadResult::TooFew(symptoms), RequiredAvailability::Answers) => {
                 let exit = fork

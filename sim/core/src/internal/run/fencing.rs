@@ -11,7 +11,7 @@ use synod_check::trace::observer::Observer;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult, check_fork};
+use super::state::{Run, StepResult, check_fork, found_in_fork};
 use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
 
@@ -36,7 +36,10 @@ impl<J: TestOracle> Run<J> {
     /// Runs each of the trials of `pledge` in a fork of its own. Only safety is checked: a fork may
     /// stall.
     pub(super) fn fencing_audit(&mut self, pledge: &FencingSample) -> StepResult {
-        if !self.check_filter.is_enabled(FENCING_AUDIT) || self.fencing_audits >= AUDITS_MAX {
+        if !self.check_filter.is_enabled(FENCING_AUDIT)
+            || self.fencing_audits >= AUDITS_MAX
+            || self.has_endless_audit
+        {
             return Ok(());
         }
         self.world.refresh_injected_faults();
@@ -59,6 +62,13 @@ impl<J: TestOracle> Run<J> {
             complete_trial(fork, pledge, trial, within);
         });
         let closing = check_fork(&mut fork.observer_mut().0, &result);
+        // A replica may halt after a trial that destroys its data.
+        let result = match result {
+            Ok(()) if !trial.loses_data() => self
+                .check_world_of(&fork)
+                .map_err(|violation| found_in_fork(violation, &description)),
+            other => other,
+        };
         if result.is_err()
             || closing
                 .as_ref()

@@ -34,11 +34,16 @@ impl<J: TestOracle> Run<J> {
         let end = self.world.now() + within;
         self.world.observer_mut().0.enter(verdict::Phase::Closing);
         let asked = self.world.start_final_reads(within);
-        self.phase = Phase::FinalReads { asked, end };
+        self.phase = Phase::FinalReads { asked, within, end };
     }
 
     /// Advances the final reads, retrying any read that ended without a result.
-    pub(super) fn advance_final_reads(&mut self, asked: usize, end: Instant) -> StepResult {
+    pub(super) fn advance_final_reads(
+        &mut self,
+        asked: usize,
+        within: Span,
+        end: Instant,
+    ) -> StepResult {
         let (answered, given_up) = self.world.answered();
         if answered >= asked {
             return self.finish_final_reads();
@@ -48,7 +53,12 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         if self.world.next_at().is_none_or(|at| at > end) {
-            let within = self.plan.heal.progress_within;
+            let period = self.plan.heal.progress_within;
+            if self.world.extend_reads(end + period) {
+                let (within, end) = (within + period, end + period);
+                self.phase = Phase::FinalReads { asked, within, end };
+                return Ok(());
+            }
             let mut symptoms = vec![final_reads_stalled(
                 format!("{within:#}"),
                 answered as u64,

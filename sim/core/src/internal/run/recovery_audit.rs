@@ -8,7 +8,7 @@ use synod_check::reason::FailureReason;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult};
+use super::state::{ObservedWorld, Run, StepResult, found_in_fork};
 use crate::world::quorum_audit::format_nodes;
 use crate::world::recovery_audit::RecoveryStall;
 
@@ -23,22 +23,22 @@ impl<J: TestOracle> Run<J> {
     /// Checks that `core` would recover under load if all faults ended now. It gets the time that the
     /// run itself allows for the writes and for the catch-up after its heal.
     pub(super) fn recovery_audit(&mut self, core: &[Node]) -> StepResult {
-        let is_enabled = self.check_filter.is_enabled(ProgressChecker::NAME);
+        let is_enabled =
+            self.check_filter.is_enabled(ProgressChecker::NAME) && !self.has_endless_audit;
         let Some(mut fork) = is_enabled.then(|| self.world.fork()).flatten() else {
             return Ok(());
         };
         let within = Span(self.plan.heal.progress_within.0.saturating_mul(2));
         let description = format!("all faults ended with {} running", format_nodes(core));
         let stall = self.in_fork(&mut fork, self.world.bug(), &description, |fork| {
-            fork.recover_under_load(core, &description, within)
+            let stall = fork.recover_under_load(core, &description, within);
+            let stall = stall.map(|stall| describe(stall, within));
+            stall.or_else(|| Some(fork.livelock()?.reason()))
         });
         let result = stall.and_then(|stall| match (fork.observer().0.failure(), stall) {
-            (Some(violation), _) => {
-                // As a note, the fork leaves the violation its usual fingerprint.
-                Err(violation.with_note(Some(format!("in a fork where {description}"))))
-            }
+            (Some(violation), _) => Err(found_in_fork(violation, &description)),
             (None, Some(stall)) => {
-                let reason = stall_in_fork(description, describe(stall, within));
+                let reason = stall_in_fork(description, stall);
                 let note = self
                     .world
                     .full_disks()
@@ -48,12 +48,27 @@ impl<J: TestOracle> Run<J> {
                         .with_note(note),
                 )
             }
-            (None, None) => Ok(()),
+            (None, None) => self
+                .check_recovered(&mut fork)
+                .map_err(|violation| found_in_fork(violation, &description)),
         });
         if result.is_err() {
             self.report_fork(&mut fork);
         }
         result
+    }
+
+    /// Runs the final checks of `fork`. A history that was wrong before the fork is left to the run itself.
+    fn check_recovered(&self, fork: &mut ObservedWorld<J>) -> StepResult {
+        self.check_world_of(fork)?;
+        let violation = |judge: &mut J| {
+            judge
+                .check_end(&[])
+                .filter(|end| end.class == Verdict::Safety)
+        };
+        violation(&mut fork.observer_mut().0)
+            .filter(|_| violation(&mut self.world.observer().0.clone()).is_none())
+            .map_or(Ok(()), Err)
     }
 }
 

@@ -5,10 +5,11 @@ use synod_adapter::{Node, Span};
 use synod_check::checkers::filter::REPLICA_AUDIT;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
+use synod_reports::warnings::{CONSTANT_STATE, INCOMPARABLE_STATES};
 use synod_scenario::internal::fault::NonCoreFault;
 use synod_scenario::internal::plan::Plan;
 
-use super::state::{ObservedWorld, Run, StepResult, check_fork};
+use super::state::{ObservedWorld, Run, StepResult, check_fork, found_in_fork};
 use crate::world::replica_audit::{Finding, Occasion};
 
 synod_check::reasons! {
@@ -17,6 +18,8 @@ synod_check::reasons! {
          that replica last served a client";
     silent_after_heal(node: Replica, within: Context) =
         "{node} did not answer a read within {within}, although the healed cluster does";
+    write_unanswered(node: Replica, verb: Context, feed: Context, within: Context) =
+        "{node} did not {verb} a write to the {feed} within {within}, although the cluster takes writes";
     stream_unserved(node: Replica, feed: Context, within: Context) =
         "{node} did not deliver a new event of the {feed} within {within}, although another replica did";
     no_convergence(within: Context, difference: Context) =
@@ -27,6 +30,8 @@ synod_check::reasons! {
 const QUIET_ELECTIONS: u64 = 2;
 /// The number of forks in which that bound must be missed. One fork can have an unlucky election.
 const QUIET_FORKS: u64 = 3;
+/// The characters of a line that are shown around a difference.
+const SHOWN_CHARACTERS: usize = 200;
 const DESCRIPTION: &str = "a client reads at each replica";
 
 impl<J: TestOracle> Run<J> {
@@ -66,6 +71,8 @@ impl<J: TestOracle> Run<J> {
         if !self.has_replica_audit() || !is_connected || self.is_core_impaired() {
             return Ok(());
         }
+        // Only the last audit counts. In an earlier one, consumers may undo each write to a queue.
+        self.audit_warnings.remove(CONSTANT_STATE);
         self.replica_audit(
             self.converging_replicas(),
             Occasion::Healed,
@@ -121,17 +128,27 @@ impl<J: TestOracle> Run<J> {
         let finding = self.in_fork(fork, self.world.bug(), DESCRIPTION, |fork| {
             fork.audit_replicas(nodes, occasion, within, DESCRIPTION)
         });
-        let wrong = check_fork(&mut fork.observer_mut().0, &finding)
-            .filter(|failure| failure.class == Verdict::Safety);
-        if let Some(violation) = wrong.or(self.check_halts_in(fork).err()) {
-            // As a note, the fork leaves the violation its usual fingerprint.
-            return Err(violation.with_note(Some(format!("in a fork where {DESCRIPTION}"))));
+        let mut end = check_fork(&mut fork.observer_mut().0, &finding);
+        let wrong = end.take_if(|failure| failure.class == Verdict::Safety);
+        if let Some(violation) = wrong.or(self.check_world_of(fork).err()) {
+            return Err(found_in_fork(violation, DESCRIPTION));
+        }
+        if let Some(unknown) = end {
+            self.inconclusive_audit
+                .get_or_insert(found_in_fork(unknown, DESCRIPTION));
         }
         let (duty, within) = (self.world.platform().replica_duty, format!("{within:#}"));
         let reason = match finding? {
-            None => return Ok(()),
+            None => match fork.livelock() {
+                Some(livelock) => livelock.reason(),
+                None => return Ok(()),
+            },
+            Some(Finding::Constant) => {
+                self.audit_warnings.insert(CONSTANT_STATE.to_owned());
+                return Ok(());
+            }
             Some(Finding::Incomparable) => {
-                self.has_incomparable_states = true;
+                self.audit_warnings.insert(INCOMPARABLE_STATES.to_owned());
                 return Ok(());
             }
             Some(Finding::Silent(_))
@@ -143,6 +160,14 @@ impl<J: TestOracle> Run<J> {
                 slow_in_quiet_period(node, within)
             }
             Some(Finding::Silent(node)) => silent_after_heal(node, within),
+            Some(Finding::WriteUnanswered(feed, node)) => {
+                let verb = if duty == ReplicaDuty::Serve {
+                    "acknowledge"
+                } else {
+                    "answer"
+                };
+                write_unanswered(node, verb.to_owned(), feed.name().to_owned(), within)
+            }
             Some(Finding::Unserved(feed, node)) => {
                 stream_unserved(node, feed.name().to_owned(), within)
             }
@@ -182,13 +207,23 @@ impl<J: TestOracle> Run<J> {
 
 /// Shows the first line in which two values of `part` differ.
 fn describe_difference(part: &str, [(one, first), (other, second)]: [(Node, String); 2]) -> String {
-    let mut lines = first.lines().chain([""]).zip(second.lines().chain([""]));
-    let (first, second) = lines
+    let [left, right] = [&first, &second].map(|value| value.split_inclusive('\n').chain([""]));
+    let (first, second) = left
+        .zip(right)
         .find(|(left, right)| left != right)
         .unwrap_or_default();
-    let [first, second] = [first, second].map(|line| match line {
-        "" => "no value".to_owned(),
-        line => format!("`{line:.200}`"),
+    let pairs = first.chars().zip(second.chars());
+    let common = pairs.take_while(|(left, right)| left == right).count();
+    let skipped = common.saturating_sub(SHOWN_CHARACTERS / 2);
+    let is_only_newline = first.trim_end_matches('\n') == second.trim_end_matches('\n');
+    let [first, second] = [first, second].map(|line| {
+        let shown = String::from_iter(line.chars().skip(skipped).take(SHOWN_CHARACTERS));
+        let shown = shown.replace('\n', if is_only_newline { "\\n" } else { "" });
+        match (line, skipped) {
+            ("", _) => "no value".to_owned(),
+            (_, 0) => format!("`{shown}`"),
+            _ => format!("`...{shown}`"),
+        }
     });
     format!("{part} has {first} at {one}, but {second} at {other}")
 }

@@ -4,7 +4,7 @@
 //! continues identically unless it takes a [`Branch`]. Each step handles exactly one event,
 //! including the audits that the event starts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_adapter::ids::Node;
@@ -24,6 +24,7 @@ use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{OUT_OF_MEMORY, RunFailure, TestOracle};
 use synod_reports::record::{Operations, ServiceMetrics, Verdict};
+use synod_reports::warnings::UNFINISHED_AUDIT;
 use synod_scenario::choices::Branch;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::internal::fault::FaultBudget;
@@ -31,13 +32,13 @@ use synod_scenario::internal::plan::{Plan, run_length};
 
 use super::idle_catch_up::IdlePeriod;
 use super::milestones::MilestoneCounts;
+use crate::world::livelock::{Livelock, MAX_EVENTS_PER_INSTANT};
 use crate::world::world::{UnexplainedHalt, World};
 
 synod_check::reasons! {
     plan_not_reached(parts: Cause) = "the run never reached these parts of its plan: {parts}";
     out_of_events(budget: Number) =
         "the run used up its budget of {budget} events; if it is only long, raise `[end] events`";
-    time_stands_still(events: Number) = "simulated time did not advance for {events} events";
     deadline_always_due(node: Replica, now: Context) =
         "{node} keeps setting its deadline to {now} or earlier";
     out_of_memory(limit: Number, event: Number) =
@@ -60,10 +61,6 @@ synod_check::reasons! {
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
 /// The number of events between two checks of the memory limit.
 const MEMORY_CHECK_INTERVAL: u64 = 1024;
-
-/// The number of events at one simulated instant that counts as a livelock. A whole run with zero
-/// latencies takes about a twentieth of this.
-const MAX_EVENTS_PER_INSTANT: u64 = 500_000;
 
 /// The latencies of the writes after the heal, in microseconds of simulated time.
 #[derive(Clone, Default)]
@@ -89,8 +86,12 @@ pub(super) enum Phase {
     Recovery(WriteRound),
     /// Clients are idle until the given time, so that followers can catch up.
     Idle(Instant),
-    /// A new client reads `asked` keys, and must have all results by `end`.
-    FinalReads { asked: usize, end: Instant },
+    /// A new client reads `asked` keys, and must have all results by `end`, which is `within` after its start.
+    FinalReads {
+        asked: usize,
+        within: Span,
+        end: Instant,
+    },
     /// The digest and counters are fixed. The core must have applied all committed slots by `end`.
     CatchUp { end: Instant },
     /// Waiting for elections to stop. `lulls` idle periods have ended with a new campaign, and the
@@ -172,8 +173,10 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) fencing_audits: u64,
     /// The number of replicas that replica audits have asked.
     pub(super) audited_replicas: u64,
-    /// Whether such an audit could not compare the local states.
-    pub(super) has_incomparable_states: bool,
+    /// The keys of the warnings that audits have raised.
+    pub(super) audit_warnings: BTreeSet<String>,
+    /// Whether a fork has used up the event budget. No further fencing or recovery audit starts then.
+    pub(super) has_endless_audit: bool,
     pub(super) next_quiet_audit: Instant,
     /// The number of times that a disk was inspected for leaked files.
     pub(super) leak_inspections: u64,
@@ -211,6 +214,11 @@ fn check_runner(world: &World<impl Observer>) -> StepResult {
         )),
         None => Ok(()),
     }
+}
+
+/// Notes that `violation` happened in the fork with this `description`. It keeps its usual fingerprint.
+pub(super) fn found_in_fork(violation: RunFailure, description: &str) -> RunFailure {
+    violation.with_note(Some(format!("in a fork where {description}")))
 }
 
 /// Runs the final checks of a fork that ended with `result`.
@@ -253,7 +261,8 @@ impl<J: TestOracle> Run<J> {
             quorum_audits: 0,
             fencing_audits: 0,
             audited_replicas: 0,
-            has_incomparable_states: false,
+            audit_warnings: BTreeSet::new(),
+            has_endless_audit: false,
             next_quiet_audit: Instant(0),
             leak_inspections: 0,
             keys_read: 0,
@@ -280,6 +289,7 @@ impl<J: TestOracle> Run<J> {
             core: self.core.clone(),
             healed: self.healed.clone(),
             latencies: self.latencies.clone(),
+            audit_warnings: self.audit_warnings.clone(),
             failure: self.failure.clone(),
             inconclusive_audit: self.inconclusive_audit.clone(),
             excused_stall: self.excused_stall.clone(),
@@ -421,7 +431,9 @@ impl<J: TestOracle> Run<J> {
             Phase::IdleCatchUp(period) => self.advance_idle_catch_up(period),
             Phase::Recovery(round) => self.advance_write_round(round),
             Phase::Idle(until) => self.advance_idle(until),
-            Phase::FinalReads { asked, end } => self.advance_final_reads(asked, end),
+            Phase::FinalReads { asked, within, end } => {
+                self.advance_final_reads(asked, within, end)
+            }
             Phase::CatchUp { end } => self.advance_catch_up(end),
             Phase::AwaitStableLeader { lulls, until } => self.await_stable_leader(lulls, until),
             Phase::Finished => Ok(()),
@@ -478,7 +490,7 @@ impl<J: TestOracle> Run<J> {
         if self.events_at_this_instant != MAX_EVENTS_PER_INSTANT {
             return Ok(());
         }
-        let mut reason = time_stands_still(MAX_EVENTS_PER_INSTANT);
+        let mut reason = Livelock::StoppedTime.reason();
         if let Some(node) = self.world.first_overdue() {
             let cause = deadline_always_due(node, self.world.now().to_string());
             reason = FailureReason::list(vec![reason, cause], ": ");
@@ -508,11 +520,7 @@ impl<J: TestOracle> Run<J> {
     pub(super) fn check_for_failure(&self) -> StepResult {
         check_runner(&self.world)?;
         self.check_halts_in(&self.world)?;
-        if let Some(reason) = &self.world.lock_checker().violation
-            && self.check_filter.is_enabled(MUTUAL_EXCLUSION)
-        {
-            return Err(RunFailure::safety(MUTUAL_EXCLUSION, reason.clone()));
-        }
+        self.check_locks_in(&self.world)?;
         if let Some(reason) = &self.world.stalls().violation
             && self.check_filter.is_enabled(ProgressChecker::NAME)
         {
@@ -523,7 +531,7 @@ impl<J: TestOracle> Run<J> {
             ));
         }
         if !self.world.has_ended() {
-            return self.check_command_results();
+            return self.check_command_results_in(&self.world);
         }
         if let Some(reason) = self.world.unmet_expectation().cloned() {
             return Err(RunFailure::new(Verdict::Expectation, EXPECTATION, reason));
@@ -537,8 +545,24 @@ impl<J: TestOracle> Run<J> {
         }
     }
 
-    fn check_command_results(&self) -> StepResult {
-        match self.world.command_results().violation() {
+    /// Runs the safety checks whose state is in `fork` itself, and not in its observer.
+    pub(super) fn check_world_of(&self, fork: &World<impl Observer>) -> StepResult {
+        self.check_halts_in(fork)?;
+        self.check_locks_in(fork)?;
+        self.check_command_results_in(fork)
+    }
+
+    fn check_locks_in(&self, world: &World<impl Observer>) -> StepResult {
+        match &world.lock_checker().violation {
+            Some(reason) if self.check_filter.is_enabled(MUTUAL_EXCLUSION) => {
+                Err(RunFailure::safety(MUTUAL_EXCLUSION, reason.clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_command_results_in(&self, world: &World<impl Observer>) -> StepResult {
+        match world.command_results().violation() {
             Some(wrong) if self.check_filter.is_enabled(OPERATOR) => {
                 Err(RunFailure::safety(OPERATOR, FailureReason::text(wrong)))
             }
@@ -570,6 +594,12 @@ impl<J: TestOracle> Run<J> {
         let result = catch_panic(|| act(fork));
         self.bug_counts_lost |= result.is_err() && fork.drop_poisoned_processes();
         self.world.count_audit(fork, bug_before);
+        self.audit_warnings
+            .extend(fork.observations().dropped_input());
+        if fork.is_exhausted() {
+            self.audit_warnings.insert(UNFINISHED_AUDIT.to_owned());
+            self.has_endless_audit |= fork.events() >= self.plan.end.events;
+        }
         check_runner(fork)?;
         result.map_err(|panic| {
             let mut failure = RunFailure::of_panic(&panic);
@@ -607,7 +637,7 @@ impl<J: TestOracle> Run<J> {
     }
 
     /// Fails if a replica halted or reported corruption, and no injected fault explains it.
-    pub(super) fn check_halts_in(&self, world: &ObservedWorld<J>) -> StepResult {
+    fn check_halts_in(&self, world: &World<impl Observer>) -> StepResult {
         let Some(halt) = world.unexplained_halt() else {
             return Ok(());
         };

@@ -116,6 +116,11 @@ impl Clients {
         request.refused = false;
         let timeout = self.workload.attempt_timeout.max(BACKOFF);
         request.next_try = ctx.now + Span(timeout.0 << state.timeout_doublings);
+        if request.only_to.is_some() && matches!(request.purpose, Purpose::Marker(_)) {
+            // No other replica can answer, and a new attempt would abandon a reply that is only slow.
+            let patience = request.give_up_at - ctx.now;
+            request.next_try = request.next_try.max(ctx.now + Span(patience.0 / 3));
+        }
 
         let session = state.open().expect("attempts need an open session");
         let ended_below = state.ended_below();

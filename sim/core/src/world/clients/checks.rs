@@ -9,6 +9,10 @@ use super::client::{Finished, Purpose, RequestParameters};
 use crate::world::context::Context;
 use crate::world::network::Network;
 
+/// A round of reads gets its time again if it has read this many keys in that time. A healed cluster must
+/// complete as many writes in a row.
+pub(crate) const READS_PER_PERIOD: usize = 5;
+
 /// The clients that are reserved for checks, and the results of the current round of requests.
 #[derive(Clone)]
 pub(crate) struct ClientChecks {
@@ -18,6 +22,8 @@ pub(crate) struct ClientChecks {
     pub finished: Vec<Finished>,
     /// Whether the drain of the current round has succeeded. It counts as one request.
     pub is_drained: bool,
+    /// The number of successes when the round's deadline was last extended.
+    pub succeeded_earlier: usize,
 }
 
 impl ClientChecks {
@@ -26,6 +32,7 @@ impl ClientChecks {
             planned_clients,
             finished: Vec::new(),
             is_drained: false,
+            succeeded_earlier: 0,
         }
     }
 

@@ -1,7 +1,7 @@
 //! The requests with which a fork of the last-quorum audit tests its quorum.
 
 use synod_adapter::ids::Node;
-use synod_adapter::time::{Instant, Span};
+use synod_adapter::time::Span;
 
 use super::QuorumReadResult;
 use crate::world::simulation::DynSimulation;
@@ -9,34 +9,37 @@ use crate::world::simulation::DynSimulation;
 /// A round of requests from a fresh client.
 pub(in crate::world) struct AuditRound {
     requests: usize,
-    end: Instant,
+    timeout: Span,
 }
 
 impl AuditRound {
     /// Starts a read of every key.
     pub fn read_all_keys(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
-        let (requests, end) = (sim.start_reads(timeout), sim.cluster.ctx.now + timeout);
-        Self { requests, end }
+        let requests = sim.start_reads(timeout);
+        Self { requests, timeout }
     }
 
     /// Starts a read of every key, and a drain of every feed.
     pub fn read_everything(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
         Self {
             requests: sim.start_full_read(timeout),
-            end: sim.cluster.ctx.now + timeout,
+            timeout,
         }
     }
 
     /// Starts one write.
     pub fn write_once(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
         sim.start_audit_write(timeout);
-        let end = sim.cluster.ctx.now + timeout;
-        Self { requests: 1, end }
+        Self {
+            requests: 1,
+            timeout,
+        }
     }
 
     /// Runs until the requests have succeeded, and retries them until their deadline.
     pub fn await_success(self, sim: &mut DynSimulation<'_>) -> QuorumReadResult {
-        let Self { requests, end } = self;
+        let Self { requests, timeout } = self;
+        let mut end = sim.cluster.ctx.now + timeout;
         loop {
             if sim.client_checks.succeeded() == requests {
                 return QuorumReadResult::All;
@@ -46,6 +49,10 @@ impl AuditRound {
                 continue;
             }
             if !sim.cluster.ctx.has_event_by(end) {
+                end = end + timeout;
+                if sim.extend_reads(end) {
+                    continue;
+                }
                 let mut quorum: Vec<Node> = sim.cluster.config.replicas().collect();
                 quorum.retain(|node| !sim.cluster.machines[*node].banished);
                 let committed = sim.cluster.instrumentation.committed;
@@ -53,10 +60,10 @@ impl AuditRound {
                 lagging.extend(sim.cluster.consumers.drain_symptom.clone());
                 return QuorumReadResult::TooFew(lagging);
             }
-            if !sim.has_events_left() {
+            if sim.is_exhausted() {
                 return QuorumReadResult::OutOfEvents;
             }
-            if !sim.advance() {
+            if !sim.advance_audit() {
                 return QuorumReadResult::Ended;
             }
         }
@@ -69,12 +76,13 @@ mod tests {
     use crate::world::world::World;
     use synod_adapter::ids::Node;
     use synod_adapter::process::ProbeLevel;
+    use synod_adapter::time::Instant;
     use synod_builtin::paxos::Synod;
 
     #[test]
     fn a_write_after_a_second_outage_needs_a_whole_quorum() {
         let mut world = world_of(&Synod, plan(3), ());
-        world.run_until(super::Instant(1_000_000_000));
+        world.run_until(Instant(1_000_000_000));
         let (quorum, within) = ([Node(0), Node(2)], super::Span::from_secs(3));
         let mut first = world.after_power_loss(&quorum, ());
         assert_eq!(first.read_all_keys(within), super::QuorumReadResult::All);

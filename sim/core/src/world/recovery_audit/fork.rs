@@ -36,7 +36,7 @@ impl<'a> RecoveryFork<'a> {
 
     /// Writes until the core has recovered. Returns the stall if that takes longer than `within`.
     ///
-    /// The audit ends without a result if a disk is too small, or at the run's event budget.
+    /// The audit ends without a result if a disk is too small, at a livelock, or at the run's event budget.
     pub fn run(&self, sim: &mut DynSimulation<'_>, within: Span) -> Option<RecoveryStall> {
         let space_errors =
             |sim: &DynSimulation<'_>| sim.cluster.ctx.counters.effects[Effect::DiskFull as usize];
@@ -63,10 +63,7 @@ impl<'a> RecoveryFork<'a> {
             let until = if is_idle { next_write } else { end };
             if !sim.cluster.ctx.has_event_by(until) {
                 sim.cluster.ctx.now = until;
-            } else if !sim.has_events_left()
-                || !sim.advance()
-                || space_errors(sim) > earlier_space_errors
-            {
+            } else if !sim.advance_audit() || space_errors(sim) > earlier_space_errors {
                 return None;
             }
         }
