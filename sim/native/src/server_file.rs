@@ -369,9 +369,9 @@ impl LockRules {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 enum EveryReplica {
-    /// The member returns the result, after the heal and in quiet periods. After the heal, it also serves the watch and the log.
+    /// The member returns the result, after the heal and in quiet periods. After the heal, it also serves the watch and the log. Without `get`, it acknowledges an `enqueue`.
     Serves,
-    /// The member returns the result, a refusal or an error, after the heal.
+    /// The member returns the result, a refusal or an error, after the heal. Without `get`, it is sent a `produce` or an `enqueue`.
     Replies,
     /// A follower may ignore the request.
     Unchecked,
