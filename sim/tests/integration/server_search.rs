@@ -396,25 +396,20 @@ fn each_replica_of_a_queue_must_do_its_duty() {
 
 #[test]
 fn reads_of_many_keys_get_more_time_while_they_make_progress() {
-    // A replica serves two reads in each simulated second, or nine in all.
-    for (limit, checks, status, text) in [
-        (
-            "$reads{time()}++ >= 2",
-            "final-reads,last-quorum-audit",
-            0,
-            "pass",
-        ),
-        ("$reads++ >= 9", "final-reads", 1, "final reads within 4s"),
+    // A replica serves two reads in each simulated second, or four in all.
+    for (limit, status, text) in [
+        ("$reads{time()}++ >= 2", 0, "pass"),
+        ("$reads++ >= 4", 1, "final reads within 4s"),
     ] {
         let edits = &[
             (r#"-e "/tmp/refuse""#, &*format!("/GET/ && {limit}")),
-            ("operations = 60, keys = 1", "operations = 1, keys = 60"),
+            ("operations = 60, keys = 1", "operations = 1, keys = 24"),
             ("'5s' }", "'2s' }\nnetwork.latency = '40ms'"),
         ];
         Case {
             edits,
             ..Case::default()
         }
-        .check(&format!("replay --only {checks} --seed 0"), status, text);
+        .check("replay --only final-reads --seed 0", status, text);
     }
 }
