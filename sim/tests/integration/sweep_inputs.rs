@@ -125,7 +125,7 @@ fn the_entry_of_a_stall_needs_a_limit() {
 }
 
 #[test]
-fn no_shipped_entry_is_too_general() {
+fn each_shipped_entry_that_is_too_general_says_so() {
     let sim = Path::new(env!("CARGO_MANIFEST_DIR"));
     let subjects = fs::read_dir(sim.join("subjects"))
         .unwrap()
@@ -134,7 +134,8 @@ fn no_shipped_entry_is_too_general() {
         .filter(|it| it.exists())
         .chain([sim.join("builtin/known.toml")])
     {
-        let (known, _) = synod_sweep::known_failures::read(&file).unwrap();
+        let (mut known, _) = synod_sweep::known_failures::read(&file).unwrap();
+        known.retain(|it| !it.reason.ends_with("other stalls match too"));
         let warnings = synod_sweep::internal::general_entries(&known, sim, &[]);
         assert!(warnings.is_empty(), "{file:?}: {warnings:?}");
     }
@@ -226,4 +227,26 @@ fn a_slip_in_a_track_file_is_explained() {
             "{stderr}"
         );
     }
+}
+
+#[test]
+fn shrinking_keeps_the_smallest_cluster_that_the_engine_declares() {
+    let temp = folder();
+    write_scenario(temp.path(), "s", "cluster.replicas = 3");
+    write_replica(temp.path(), "exit 3");
+    let node = temp.path().join("node.sh");
+    let script = fs::read_to_string(&node).unwrap();
+    fs::write(
+        node,
+        script.replace(r#""name""#, r#""replicas":[2,3],"name""#),
+    )
+    .unwrap();
+    let words = "shrink s.toml --seed 0 --out small.toml --exec".split(' ');
+    let result = run_with(
+        temp.path(),
+        &Vec::from_iter(words.chain(["sh node.sh"])),
+        &[],
+    );
+    let shrunk = fs::read_to_string(temp.path().join("small.toml")).expect(&result.stderr);
+    assert!(shrunk.contains("\nreplicas = 2"), "{shrunk}");
 }

@@ -325,7 +325,10 @@ impl TrialRunner<'_> {
             return Tried::Skipped;
         };
         let name = hash_of(&plan);
-        if self.tried.contains(&name) {
+        // A failure in a cluster that the engine does not support would be a false alarm.
+        let sizes = catalog::find(&self.spec.subject).map(|subject| subject.replicas());
+        let is_too_small = sizes.is_some_and(|sizes| plan.cluster.replicas < *sizes.start());
+        if is_too_small || self.tried.contains(&name) {
             return Tried::Skipped;
         }
         let extent = match &*self.goal.check {
