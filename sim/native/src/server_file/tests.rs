@@ -159,7 +159,7 @@ fn each_error_points_at_its_cause() {
         ("GET /", "/", "\"/{key}", "invalid HTTP request"),
         ("\"3s\"", "3", "3", "with its unit"),
         ("\"http\"", "1", "1", "one of \"resp\""),
-        ("[client]", "[[client]]", "[[client]]", "one table"),
+        ("[client]", "[[client]]", "[[client]]", "a table"),
         (
             "[client]",
             "retry = 'x'\n[client]",

@@ -175,7 +175,7 @@ calls! {
     fcntl(fd: Fd, command: i32, argument: Address)
         "Leases, seals, notifications and owners are refused. `O_ASYNC` is ignored. Deadlocks between locks are not detected."
         => descriptors::fcntl(kernel, call, fd, command, argument);
-    ioctl(fd: Fd, request: u32, argument: Address) "There are no terminals. Only the generic requests, and those that describe network interfaces, exist."
+    ioctl(fd: Fd, request: u32, argument: Address) "There are no terminals, but `isatty` holds for `/dev/assertions`. Only the generic requests, and those that describe network interfaces, exist."
         => descriptors::ioctl(kernel, call, fd, request, argument);
     pipe(ends: Address) => descriptors::pipe2(kernel, call, ends, 0);
     pipe2(ends: Address, flags: i32) "`O_DIRECT` is refused." => descriptors::pipe2(kernel, call, ends, flags);

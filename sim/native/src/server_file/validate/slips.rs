@@ -175,11 +175,15 @@ impl<'a> SchemaWalk<'a> {
                 let key = schema["required"][0]
                     .as_str()
                     .or(properties(schema).next().map(|it| it.0.as_str()));
-                format!("one table, such as {{ {} = ... }}", key.unwrap_or("name"))
+                format!("a table such as {{ {} = ... }}", key.unwrap_or("name"))
             }
             (Some("array"), _) if is_pair => "a list of two values: [first, second]".to_owned(),
             (Some("array"), _) => "a list in brackets".to_owned(),
             (Some("string"), _) => "one string in quotes".to_owned(),
+            (Some("integer"), _) if schema["maximum"].is_number() => format!(
+                "a whole number from {} to {}, without quotes",
+                schema["minimum"], schema["maximum"]
+            ),
             (Some("integer"), _) => "a whole number, without quotes".to_owned(),
             (Some("boolean"), _) => "true or false, without quotes".to_owned(),
             _ => return,
