@@ -164,6 +164,7 @@ fn total_queue_reads_loose_histories_and_explains_other_shapes() {
         ("ok enqueue 8; ok drain [7 8]", 1, "unexpected: the value 8"),
         ("ok dequeue \"7\"", 1, "does not decode"),
         ("ok dequeue [7]", 1, "a batch"),
+        ("ok dequeue OMITTED", 1, "line 3 has no `value`"),
         ("ok drain [{:body 7}]", 1, "the whole message"),
     ] {
         let folder = folder();
@@ -174,6 +175,7 @@ fn total_queue_reads_loose_histories_and_explains_other_shapes() {
                 "{{:process 0 :type :{} :f :{} :value {}}}\n",
                 words[0], words[1], words[2]
             )
+            .replace(":value OMITTED", "")
         });
         fs::write(folder.path().join("h.edn"), String::from_iter(lines))
             .expect("the folder is writable");

@@ -4,7 +4,7 @@ use crate::history::data_type::DataType;
 use crate::history::input::convention::{ConventionOverrides, Conventions};
 use crate::history::input::edn::Edn;
 use crate::history::input::error::InputError;
-use crate::history::input::event::{Event, Parsed};
+use crate::history::input::event::{Event, Kind, Parsed};
 use crate::history::input::line_error::ParseError;
 use crate::history::input::loaded::LoadedHistory;
 use crate::history::input::options::ReadOptions;
@@ -31,6 +31,8 @@ pub struct HistoryBuilder {
     only_counts: bool,
     /// The first line whose function is ignored, and its error.
     ignored: Option<(u32, ParseError)>,
+    /// The first line whose result is missing, and counts as nil.
+    without_value: Option<u32>,
     detector: TupleDetector,
     pairing: Pairing,
     /// The order of the first operation; all others must agree.
@@ -47,6 +49,7 @@ impl HistoryBuilder {
             data_type,
             only_counts: options.only_counts,
             ignored: None,
+            without_value: None,
             detector: TupleDetector::default(),
             pairing: Pairing::new(data_type),
             order: None,
@@ -121,6 +124,12 @@ impl HistoryBuilder {
         for (event, layout) in self.detector.release() {
             let line = event.line;
             let added = if self.only_counts {
+                if event.kind == Kind::Ok
+                    && event.function.returns_result()
+                    && event.value.is_none()
+                {
+                    self.without_value.get_or_insert(line);
+                }
                 self.pairing.add_loosely(event, layout)
             } else {
                 self.pairing.add(event, layout)
@@ -167,11 +176,15 @@ impl HistoryBuilder {
             ignored_result,
             ..
         } = self.pairing;
+        self.warnings.extend(
+            self.without_value
+                .map(|line| format!("line {line} has no `value`, so its result counts as nil")),
+        );
         if let Some((line, cause)) = self.ignored {
             if history.operations.is_empty() {
                 return Err(InputError::at(line, cause));
             }
-            self.warnings.push(format!("operations other than enqueue, dequeue and drain are ignored; the first is in line {line}"));
+            self.warnings.push(format!("operations other than enqueue, dequeue and drain are ignored; the first is in line {line}: {cause}"));
         }
         if history.operations.is_empty() && !self.has_nemesis {
             return Err(InputError::Empty { expected: EXPECTED });
