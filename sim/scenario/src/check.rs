@@ -9,7 +9,7 @@ use toml::Spanned;
 use crate::constants::DEFAULT_REPLICAS;
 use crate::internal::form::{Core, FileForm, Maybe};
 use crate::internal::kinds::Trait;
-use crate::internal::model::{Scenario, Verb, is_unlimited};
+use crate::internal::model::{Condition, Scenario, Verb, is_unlimited};
 use crate::lint;
 use crate::overrides;
 use crate::problem::{Problem, Source, sort_by_position};
@@ -496,10 +496,10 @@ fn check_not_vacuous(scenario: &Scenario, problems: &mut Vec<Problem>) {
         });
         workload::clients(workload).max() > idle && is_positive(&workload.operations)
     });
-    let has_invoke = scenario
-        .steps
-        .iter()
-        .any(|step| matches!(step.verb, Verb::Invoke(_)));
+    let has_invoke = scenario.steps.iter().any(|step| match &step.verb {
+        Verb::Expect(expect) => matches!(expect.what, Condition::Latency(..)),
+        verb => matches!(verb, Verb::Invoke(_)),
+    });
     if !has_workload && !has_invoke && scenario.repro.is_none() {
         problems.push(Problem::whole_file(
             "the scenario has no client operations",

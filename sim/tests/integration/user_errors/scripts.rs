@@ -223,6 +223,13 @@ fn stall_fails_a_latency_limit_that_is_shorter() {
     let twice = "expect = { writes-within = '200ms', for = '1s' }|kill = 'r3'|\
                  expect = { reads-within = '200ms', for = '1s' }";
     assert_output(&script("", twice), TRY, 0, "");
+    let leaderless = "[[step]];kill = 'r1';[[step]];after = '1s';expect = { writes-within = '300ms', for = '100ms' }";
+    assert_output(
+        leaderless,
+        "sweep x.toml --subject abd --seeds 0..12 --jobs 1 --shrink 0",
+        0,
+        "12 pass",
+    );
     let no_period = script("", "expect.writes-within = '1s'");
     assert_output(&no_period, REPLAY, 2, "`writes-within` needs `for`");
 }

@@ -49,7 +49,7 @@ impl AuditRound {
                 continue;
             }
             if !sim.cluster.ctx.has_event_by(end) {
-                end = end + timeout;
+                end += timeout;
                 if sim.extend_reads(end) {
                     continue;
                 }

@@ -2,7 +2,7 @@
 //!
 //! The step sends its own operations, one at a time, so it also checks a cluster whose workload is idle.
 
-use synod_adapter::ids::Client;
+use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_adapter::workload::OperationKind;
 use synod_check::trace::event::Outcome;
@@ -14,6 +14,31 @@ use crate::world::scheduled_event::ScheduledEvent;
 
 /// The pause between two operations. A stall that exceeds the limit by this much is always seen.
 const INTERVAL: Span = Span::from_millis(10);
+
+/// Returns a running replica that reaches a majority of the members: the leader, if that is one.
+fn best_replica(cluster: &DynCluster<'_>) -> Option<Node> {
+    let members = Vec::from_iter(
+        cluster
+            .membership
+            .log
+            .latest()
+            .members()
+            .map(|member| member.node),
+    );
+    let serving = || {
+        members
+            .iter()
+            .copied()
+            .filter(|node| cluster.machines[*node].is_serving())
+    };
+    serving().rev().max_by_key(|node| {
+        let peers = serving().filter(|peer| peer == node || cluster.network.is_open(*node, *peer));
+        (
+            2 * peers.count() > members.len(),
+            cluster.current_leader() == Some(*node),
+        )
+    })
+}
 
 /// The operations of one step.
 ///
@@ -54,9 +79,9 @@ impl Probe {
     ) -> bool {
         let now = cluster.ctx.now;
         let is_first = self.acknowledged == 0 && !self.is_waiting();
-        if is_first && let Some(leader) = cluster.current_leader() {
+        if is_first && let Some(node) = best_replica(cluster) {
             // The search of a new client for the leader says nothing about the cluster's service.
-            cluster.clients.prefer(client, leader);
+            cluster.clients.prefer(client, node);
         }
         let is_due = !self.is_open && self.next_at <= now;
         if is_due && (is_first || self.is_waiting() || !expired) {
