@@ -53,3 +53,6 @@ pub fn html(page: &Page, details: &FailureDetails) -> String {
 
 /// The warning that only a compaction, about which the engine promises nothing, explains a missing write.
 pub const COMPACTED_UNREAD: &str = "warning:compacted-unread";
+
+/// Starts the end of the stored reason of a known failure that has a `log` or a `message`.
+pub const KNOWN_RULE_START: &str = " [the runs of ";

@@ -63,7 +63,9 @@ impl KnownFailure {
     /// in any other scenario, although it is specific to its own.
     pub(crate) fn ambiguities(&self, failures: &[Failure]) -> impl Iterator<Item = String> {
         let is_ambiguous = |it: &&Failure| {
-            self.scenarios.is_empty() && self.is_unscoped_form_of(&it.fingerprint, &it.scenario)
+            self.scenarios.is_empty()
+                && !self.reason.contains(crate::internal::KNOWN_RULE_START)
+                && self.is_unscoped_form_of(&it.fingerprint, &it.scenario)
         };
         failures.iter().filter(is_ambiguous).map(|failure| {
             format!(

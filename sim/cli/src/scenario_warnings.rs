@@ -16,6 +16,14 @@ pub(super) fn load_and_warn(settings: &Settings) -> Result<SelectedScenarios, So
         note(&format!(
             "the scenarios in {folder} run in place of the built-in suite"
         ));
+        let left_out = scenarios.own_files_left_out();
+        if !left_out.is_empty() {
+            warn(&format!(
+                "the suite leaves out {}: a scenario needs a `weight` above 0 (which `extends` inherits), must apply \
+                 to the engine, and with --server or --exec must be in servers/ or short/ if that folder exists",
+                left_out.join(", ")
+            ));
+        }
     }
     print_warnings(&scenarios.warnings());
     Ok(scenarios)

@@ -51,7 +51,7 @@ impl Entry {
         let Some(until) = self.until.get_ref().as_str().filter(|it| is_date(it)) else {
             return Err(invalid(
                 &self.until,
-                "`until` is not a date in quotes",
+                "`until` is not a valid date in quotes",
                 "write the year, month and day, such as \"2030-12-31\"",
             ));
         };
@@ -314,7 +314,7 @@ mod tests {
             "2030-02-29",
             "26-01-01",
         ] {
-            assert!(entry("x", until).contains("is not a date"), "{until}");
+            assert!(entry("x", until).contains("not a valid date"), "{until}");
         }
         assert_eq!(entry(" ", "2026-02-02"), "a has no reason");
         assert!(entry("x", "2026-02-02").contains("a is not a fingerprint"));

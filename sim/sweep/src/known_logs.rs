@@ -11,7 +11,7 @@ use synod_reports::internal::{refined_fingerprint, with_fingerprint};
 use synod_reports::known::KnownFailure;
 use synod_reports::record::RunRecord;
 
-const RULE_START: &str = " [the runs of ";
+const RULE_START: &str = synod_reports::internal::KNOWN_RULE_START;
 
 /// The text in which a rule looks for its pattern.
 #[derive(Clone, Copy, Serialize, Deserialize)]

@@ -250,3 +250,32 @@ fn shrinking_keeps_the_smallest_cluster_that_the_engine_declares() {
     let shrunk = fs::read_to_string(temp.path().join("small.toml")).expect(&result.stderr);
     assert!(shrunk.contains("\nreplicas = 2"), "{shrunk}");
 }
+
+#[test]
+fn a_local_file_outside_the_suite_is_named_and_a_message_is_not_ambiguous() {
+    let temp = folder();
+    fs::create_dir(temp.path().join("scenarios")).unwrap();
+    write_scenario(temp.path(), "scenarios/idle", "weight = 0");
+    write_scenario(
+        temp.path(),
+        "scenarios/s",
+        "[[step]]\nexpect = { halted = 'r1', within = '1ms' }",
+    );
+    let sweep = |more: &str| {
+        let command = format!("sweep --seeds 0..1 --jobs 1 --shrink 0 --out {more}");
+        run_with(temp.path(), &Vec::from_iter(command.split(' ')), &[])
+    };
+    let first = sweep("a").stderr;
+    assert!(first.contains("the suite leaves out idle: "), "{first}");
+    let fingerprint = first
+        .split(' ')
+        .find(|word| word.starts_with("expectation-"))
+        .unwrap();
+    let entry = format!(
+        "[[known]]\nfingerprint = '{fingerprint}'\nmessage = 'halted'\nreason = 'r'\nuntil = '2999-01-01'"
+    );
+    fs::write(temp.path().join("k.toml"), entry).unwrap();
+    let known = sweep("b --known k.toml");
+    assert_eq!(known.status, Some(0), "{}", known.stdout);
+    assert!(!known.stderr.contains("ambiguous"), "{}", known.stderr);
+}

@@ -8,7 +8,7 @@ use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::extends;
 use synod_scenario::internal::conflict_warning;
-use synod_scenario::internal::default_suite::DefaultSuite;
+use synod_scenario::internal::default_suite::{DefaultSuite, EXCLUDED_FOLDERS};
 use synod_scenario::internal::library::{Library, resolve_with_warnings, split_cell};
 use synod_scenario::internal::load::Loaded;
 use synod_scenario::internal::model::Scenario;
@@ -130,6 +130,31 @@ impl SelectedScenarios {
     fn all(&self) -> impl Iterator<Item = &Loaded> {
         let suite = self.suite.iter().flat_map(DefaultSuite::loaded);
         self.named.iter().chain(suite)
+    }
+
+    /// Returns the user's scenarios in the standard library that the default suite leaves out.
+    #[must_use]
+    pub fn own_files_left_out(&self) -> Vec<String> {
+        let Ok(library) = Library::standard(&names()) else {
+            return Vec::new();
+        };
+        let is_left_out = |name: &&str| {
+            !EXCLUDED_FOLDERS
+                .iter()
+                .any(|folder| name.starts_with(folder))
+                && synod_scenario::embedded::files()
+                    .iter()
+                    .all(|file| file.0 != *name)
+                && self
+                    .all()
+                    .all(|loaded| split_cell(&loaded.scenario.name).0 != *name)
+        };
+        library
+            .names()
+            .into_iter()
+            .filter(is_left_out)
+            .map(str::to_owned)
+            .collect()
     }
 
     pub(super) fn suite_weights(&self) -> Vec<u32> {
