@@ -87,7 +87,7 @@ pub enum Control {
         /// The later boot. A receiver that runs an earlier boot of this disk is an old copy.
         incarnation: Incarnation,
     },
-    /// The sender is low on disk space. It says so in answer to each heartbeat.
+    /// The sender is low on disk space. Releases up to 0.1.4 say so in answer to each heartbeat.
     LowSpace {
         /// The sender's applied index.
         applied_below: Slot,
@@ -96,6 +96,7 @@ pub enum Control {
     },
     /// No quorum has disk space, so the leader admits only commands that free some. The receiver
     /// should accept the slots that were proposed earlier, since those commands come after them.
+    /// Only releases up to 0.1.4 use this message.
     AcceptBacklog {
         /// The end of the leader's proposals.
         below: Slot,
@@ -117,7 +118,7 @@ pub enum Control {
     /// timers. See [`Keepalive`](crate::node::Keepalive). Release 0.1.2 drops it.
     Keepalive(Ballot),
     /// The leader asks the receiver to hold disk space for this many bytes of uncommitted values.
-    /// Release 0.1.3 drops this message.
+    /// Only release 0.1.4 uses this message. It counts a peer that does not answer as having the space.
     RoomRequest(u64),
     /// Answers [`RoomRequest`](Self::RoomRequest), and is repeated when the room has grown.
     Room {
@@ -129,6 +130,16 @@ pub enum Control {
     /// The highest machine version of the build with which the sender first started. It precedes
     /// each [`Hello`] unless it is the first version. Release 0.1.3 drops this message.
     FirstMachineVersion(MachineVersion),
+    /// The state of the sender's [disk budget](crate::log#disk-space). Release 0.1.4 drops this message.
+    #[non_exhaustive]
+    Budget {
+        /// The bytes of state and values for which the sender holds disk space.
+        room_bytes: u64,
+        /// Whether the sender's disk has no more.
+        is_final: bool,
+        /// The room that the receiver should secure and report, or 0 unless the sender leads.
+        wanted_bytes: u64,
+    },
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

@@ -38,8 +38,7 @@ pub struct Effects {
     /// Records to append to the log, oldest first. Each takes the next [`Lsn`], starting from 1 at
     /// startup.
     pub records: Vec<Record>,
-    /// Set if some of `records` make earlier records obsolete. Ignoring this only wastes disk
-    /// space.
+    /// Never set: the node's store copies the uncommitted slots by itself.
     pub rewritten: Option<LogRewrite>,
     /// A promise to make durable. It supersedes an earlier promise whose write has not started.
     pub promise: Option<Ballot>,

@@ -198,6 +198,8 @@ impl<'a> OperationResult<'a> {
 pub struct KeyValue {
     entries: ChunkedMap,
     keys: usize,
+    /// The length of the saved entries.
+    saved_bytes: u64,
     /// The wrapping sum of the entries' hashes, which does not depend on insertion order.
     digest: u64,
 }
@@ -306,8 +308,9 @@ impl KeyValue {
         check_metadata(metadata);
         let hash = hash(key);
         let difference = self.entries.change_large(prefix_of(hash), key, |large| {
-            let old = large.digest(hash);
+            let (old, old_bytes) = (large.digest(hash), large.entry().saved_bytes());
             large.append(suffix, metadata);
+            self.saved_bytes = self.saved_bytes + large.entry().saved_bytes() - old_bytes;
             large.digest(hash).wrapping_sub(old)
         });
         if let Some(difference) = difference {
@@ -341,6 +344,8 @@ impl KeyValue {
                 .wrapping_sub(old.map_or(0, |it| it.digest(hash)));
             self.digest = self.digest.wrapping_add(difference);
             self.keys += usize::from(old.is_none());
+            self.saved_bytes = self.saved_bytes + new.entry().saved_bytes()
+                - old.map_or(0, |it| it.entry().saved_bytes());
             new
         });
     }
@@ -353,6 +358,7 @@ impl KeyValue {
         };
         self.digest = self.digest.wrapping_sub(old.digest(hash));
         self.keys -= 1;
+        self.saved_bytes -= old.entry().saved_bytes();
         self.entries.remove(prefix_of(hash), key);
         true
     }
@@ -404,6 +410,21 @@ impl StateMachine for KeyValue {
             operation,
             Some(Operation::Delete { .. } | Operation::Get { .. })
         )
+    }
+
+    fn saved_bytes(&self) -> Option<u64> {
+        Some(self.saved_bytes)
+    }
+
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        // An entry and the result's first byte exceed their operation by 4 bytes.
+        let own = operation.len() as u64 + 4;
+        match Operation::decode(operation) {
+            Some(Operation::Get { key } | Operation::CompareAndSet { key, .. }) => {
+                own.max(1 + self.get(key).map_or(0, <[u8]>::len) as u64 + earlier_bytes)
+            }
+            _ => own,
+        }
     }
 
     /// Writes the entries, sorted by the key's hash and then by the key. A piece has at most 64

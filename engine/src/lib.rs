@@ -118,6 +118,7 @@
 #![deny(clippy::float_arithmetic)]
 
 mod boots;
+mod budget;
 pub mod bugs;
 pub mod client;
 pub mod codec;

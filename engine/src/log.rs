@@ -26,7 +26,7 @@
 //! | `snap-N` | A snapshot. |
 //! | `new-N` | A snapshot that is being written. Recovery removes it. |
 //! | `part-N` | The bytes received so far of a peer's snapshot. |
-//! | `reserve-N` | Zeros that hold disk space for the next compaction. |
+//! | `reserve-N` | The ballast: zeros that hold [disk space](#disk-space). |
 //! | `halt-N` | Empty. The node found two different values chosen in slot `N`. |
 //! | `refused-N` | The peer with node id `N` found that these files are an old copy. |
 //!
@@ -59,8 +59,8 @@
 //!
 //! ## Segments
 //!
-//! A segment has the configured length, or is longer if a record needs it. It is shorter while disk
-//! space is low, and for the first few segments after that or after a restart. A segment is
+//! A segment has the configured length, or is longer if a record needs it. It is shorter if the disk
+//! budget requires that, and the first segment after a restart is as short as possible. A segment is
 //! prepared before use: it is created under a `tmp-` name, extended with zeros, given its header,
 //! synced and renamed to `log-`, and then the directory is synced.
 //!
@@ -255,8 +255,6 @@
 //! An older snapshot that a peer is fetching is kept too, without its log, until the next boot at
 //! the latest.
 //!
-//! While disk space is low, only the newest snapshot and the log after it are kept.
-//!
 //! ## Crash loops
 //!
 //! Every boot creates a segment before it may remove one that recovery depends on. A boot's segment
@@ -267,20 +265,37 @@
 //! A segment with a synced group stays, however small the group is, and so does the segment that a
 //! failed write or fsync leaves behind. When more than 8 segments were started by a boot or a
 //! failure, each further one makes a snapshot due.
+//!
+//! # Disk space
+//!
+//! A node keeps its files within a budget, which is [configured](crate::options::Options::disk_budget_bytes) or else
+//! what the disk gives it. The crate's README explains the formula:
+//!
+//! ```text
+//! budget = 2.125 × (state + 4 × value) + 80 KiB + 3 × ring
+//! ```
+//!
+//! No file records the budget. A boot computes the space in use from the lengths of the files.
+//!
+//! Half of the budget stays free for a boot and a compaction. When the log has used up the rest, the node removes its
+//! older snapshot and a `part-` file. It then copies the records of the unapplied slots into the first group of a new
+//! segment, and takes a snapshot that needs no earlier segment.
 
 mod backoff;
+mod ballast;
 pub(crate) mod boot_ledger;
 pub(crate) mod disk;
 mod file_log;
 mod founder_disks;
 pub(crate) mod identity;
 mod interface;
+pub(crate) mod ledger;
 mod medium;
+mod open_records;
 mod partial_snapshot;
 pub(crate) mod promise;
 pub(crate) mod recovery;
 mod replay;
-mod reserve;
 pub mod ring;
 mod salvaged_records;
 pub(crate) mod scrub;

@@ -3,6 +3,8 @@
 use synod_assert::limit;
 use synod_port::files::{Bytes, FileName};
 
+use crate::budget::Formula;
+use crate::bugs::Bug;
 use crate::codec::frame::{self, Class, Header};
 use crate::codec::{control, message, read, request};
 use crate::command::Value;
@@ -13,6 +15,7 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{ClientAddr, DiskTag, Incarnation, NodeId};
 use crate::io::{Halt, Input, Output, Sink, Unsupported};
 use crate::log::disk::{Disk, DiskState};
+use crate::log::ledger::Ledger;
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, StoreEvent};
 use crate::membership::{MAX_NODES, MachineVersion};
@@ -95,6 +98,8 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     /// `None` until recovery has finished, and in a node that behaves like an earlier release.
     boots: Option<Box<BootExchange>>,
     ops: DiskState,
+    /// Whether the host has been told that the boot lacks disk space.
+    has_reported_low_space: bool,
     drops: DropCounts,
     /// Empty between steps, as is `buffer`.
     effects: Effects,
@@ -137,8 +142,16 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         Ok(Self::unvalidated(config, options, machine, probe))
     }
 
-    fn unvalidated(config: Config, options: Options, machine: M, probe: P) -> Self {
+    fn unvalidated(config: Config, options: Options, machine: M, mut probe: P) -> Self {
+        let formula = Formula {
+            block_bytes: config.block_bytes.into(),
+        };
+        let limit_bytes = options.disk_budget_bytes.map(|bytes| {
+            let is_omitted = probe.flip(Bug::BudgetOmitsHeaders, false, true);
+            bytes.saturating_add(if is_omitted { formula.overhead() } else { 0 })
+        });
         Self {
+            ops: DiskState::with_ledger(Ledger::new(formula, limit_bytes)),
             options,
             before_recovery: Some((machine, probe)),
             replica: None,
@@ -152,7 +165,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             incarnation: Incarnation(0),
             peer_incarnations: Vec::new(),
             boots: None,
-            ops: DiskState::default(),
+            has_reported_low_space: false,
             drops: DropCounts::default(),
             effects: Effects::default(),
             buffer: Vec::new(),
@@ -284,13 +297,16 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.corruption.filter(|_| replica.is_repairing())
     }
 
-    /// Whether the disk is so full that the node takes only commands that
-    /// [free space](crate::state_machine::StateMachine::frees_space). This lasts until the node
-    /// again holds room for its next snapshot, after it has compacted its log or an operator has
-    /// freed space. A log on persistent memory reports a full ring in the same way.
+    /// Whether the [disk budget](crate::log#disk-space) has no room for further growth of the state, or a
+    /// write waits for space that another program has taken. Reads and commands that
+    /// [free space](crate::state_machine::StateMachine::frees_space) continue in the first case. A boot
+    /// reports the second case too.
     #[must_use]
     pub fn is_low_on_space(&self) -> bool {
-        self.replica.as_ref().is_some_and(Replica::is_low_on_space)
+        let is_boot_stuck = || self.ops.ledger().is_some_and(Ledger::has_lacked_space);
+        self.replica
+            .as_ref()
+            .map_or_else(is_boot_stuck, Replica::is_low_on_space)
     }
 
     /// Returns the log record, command or machine version that this build lacks, if one caused
@@ -307,7 +323,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// retried, which happens at least every 250 ms.
     #[must_use]
     pub fn known_files(&self) -> Option<Vec<FileName>> {
-        self.store.as_ref()?.known_files()
+        let mut files = self.store.as_ref()?.known_files()?;
+        files.extend(self.ops.ledger().and_then(Ledger::ballast_file));
+        Some(files)
     }
 
     /// Returns the approximate memory in bytes that the node holds between steps, including all bytes
@@ -465,7 +483,6 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             (Some(StoreEvent::Corruption(below)), Some(replica)) => {
                 replica.on_corruption(below, fx)
             }
-            (Some(StoreEvent::RewriteDue), Some(replica)) => replica.clean_log(fx),
             (Some(StoreEvent::PartialSnapshot(saved)), Some(replica)) => {
                 replica.resume_download(&saved)
             }
@@ -477,19 +494,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 let snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
                 replica.on_reread(now.mono, snapshot, records, fx);
             }
-            (Some(StoreEvent::Space(level)), Some(replica)) => {
-                replica.on_space(now.mono, level, fx)
+            (Some(StoreEvent::Space(report)), Some(replica)) => {
+                replica.on_space(now.mono, report, fx)
             }
-            (Some(StoreEvent::Exhausted(is_exhausted)), Some(replica)) => {
-                replica.on_exhausted(is_exhausted)
-            }
-            (Some(StoreEvent::Room(bytes)), Some(replica)) => replica.on_room(now.mono, bytes, fx),
             (Some(StoreEvent::Compact), Some(replica)) => replica.on_compact(fx),
-            (Some(StoreEvent::MeasureOpenSlots), Some(replica)) => {
-                if let Some(store) = &mut self.store {
-                    store.on_open_bytes(replica.core.uncommitted_bytes());
-                }
-            }
             (Some(_), None) => {
                 unreachable!("the store reports nothing but a halt before it is ready")
             }
@@ -529,7 +537,11 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 snapshot.loader = None;
             }
         }
-        replica.track_room();
+        replica.use_budget();
+        replica
+            .core
+            .notifications
+            .assume_low_space(self.has_reported_low_space);
         replica.recover(snapshot, recovered, now.mono, &mut self.effects);
     }
 
@@ -567,10 +579,6 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                     .is_some_and(|replica| !replica.core.controls.is_empty())
             {
                 self.send_frames(out);
-            }
-            if let Some((rewritten, store)) = self.effects.rewritten.take().zip(self.store.as_mut())
-            {
-                store.begin_rewrite(rewritten);
             }
             if !self.effects.records.is_empty() {
                 let mut records = std::mem::take(&mut self.effects.records);

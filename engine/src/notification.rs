@@ -80,9 +80,9 @@ pub enum Notification {
         /// The first slot that is not in the snapshot.
         below: Slot,
     },
-    /// The disk or the ring is so full that the node takes no new commands.
+    /// The node is [low on space](crate::node::Node::is_low_on_space). It may be still booting.
     SpaceLow,
-    /// The node again holds room for its next snapshot.
+    /// The state can grow again.
     SpaceRestored,
     /// The node's log is corrupt, so it stays out of quorums.
     RepairStarted,

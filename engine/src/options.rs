@@ -76,9 +76,18 @@ pub struct Options {
     /// heartbeats, and one longer than `election_min` delays a failover. Nodes may differ in both
     /// settings.
     pub lease: Option<Span>,
+    /// The most disk space that the node's files take, in bytes. Default `None`: the node takes what it
+    /// needs until the disk is full. See [Disk space](crate::log#disk-space).
+    ///
+    /// Give all nodes the same budget. A node whose files already exceed it compacts them, and refuses to
+    /// grow the state.
+    pub disk_budget_bytes: Option<u64>,
     /// See [`Control::FirstMachineVersion`](crate::control::Control::FirstMachineVersion).
     pub(crate) first_machine_version: MachineVersion,
 }
+
+/// Fixed: a smaller budget has hardly any room with the largest blocks.
+const MIN_DISK_BUDGET_BYTES: u64 = 128 << 10;
 
 impl Default for Options {
     fn default() -> Self {
@@ -94,6 +103,7 @@ impl Default for Options {
             tags_founder_disk: true,
             max_drift: None,
             lease: None,
+            disk_budget_bytes: None,
             first_machine_version: MachineVersion::FIRST,
         }
     }
@@ -158,6 +168,12 @@ impl Options {
         }
         if self.transfer_timeout == Some(Span(0)) || self.stuck_timeout == Some(Span(0)) {
             return Err("`transfer_timeout` and `stuck_timeout` must be above 0");
+        }
+        if self
+            .disk_budget_bytes
+            .is_some_and(|it| it < MIN_DISK_BUDGET_BYTES)
+        {
+            return Err("`disk_budget_bytes` must be at least 128 KiB");
         }
         if self.peer_window == Some(0) {
             return Err("`peer_window` must be at least 1");

@@ -161,6 +161,11 @@ impl Outbox {
         now - stall.since
     }
 
+    /// Ends the current disk stall, because the disk has completed other work for which the writes wait.
+    pub(crate) const fn end_stall(&mut self) {
+        self.stall.0 = None;
+    }
+
     /// Shortens the current disk stall by `pause`, a time up to `now` in which no completion could arrive.
     pub(crate) fn skip(&mut self, pause: Span, now: Mono) {
         if let Some(stall) = &mut self.stall.0 {

@@ -12,11 +12,11 @@
 //! and the *applied index* is the first slot that is not applied. Calls of `flip` and of `bug_*`
 //! methods are the hooks of [injected bugs](crate::bugs).
 
+mod budget;
 mod clients;
 mod compaction;
 mod digests;
 mod election;
-mod flow_control;
 mod injected;
 mod invariants;
 mod leadership;
@@ -26,12 +26,12 @@ mod prelude;
 mod preparation;
 mod reads;
 mod replication;
-mod shortage;
 mod status;
 mod storage;
 #[cfg(test)]
 mod tests;
 mod validate;
+mod window_size;
 
 use crate::io::Unsupported;
 use crate::membership::Generation;
@@ -42,13 +42,13 @@ use crate::roles::elector::ElectionAction;
 use crate::roles::proposer::PromisePage;
 use crate::snapshot::{SnapshotChunk, SnapshotId};
 use crate::time::earlier;
+use budget::{Budget, RoomReport};
 use clients::commands::PendingCommands;
 use compaction::downloads::Downloads;
 pub(crate) use compaction::snapshots::LoadedSnapshot;
 use compaction::snapshots::Snapshots;
 use digests::Digests;
 use election::ballots::Ballots;
-use flow_control::FlowControl;
 use injected::draw_salt;
 use leadership::handover::Handover;
 use leadership::profiles::Profiles;
@@ -64,12 +64,11 @@ use reads::replica_reads::ReplicaReads;
 use replication::commits::CommitTracker;
 use replication::followers::Followers;
 use replication::freshness::Freshness;
+use replication::page_window::PageWindow;
 pub(crate) use storage::commit_record;
 use storage::log_state::LogState;
-use storage::peer_space::{PeerSpace, SpaceReport};
 pub(crate) use storage::persistence::Persistence;
 use storage::repair::Repair;
-use storage::room::RoomReport;
 use synod_assert::{Limit, limit};
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
@@ -82,11 +81,16 @@ const SLOW_DISK_TIMEOUTS: Limit<u64> = limit!("slow-disk-timeouts", 4, 1..=3);
 /// election waits for the same disks.
 const HUNG_DISK_TIMEOUTS: Limit<u64> = limit!("hung-disk-timeouts", 16, 4..=6);
 
+/// The offset with which a replica asks for any snapshot beyond its commit index. No snapshot has this offset,
+/// so every release answers with the start of its newest one.
+/// Fixed: it is not a limit.
+const ANY_SNAPSHOT: u64 = 1 << 60;
+
 /// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
 ///
 /// The hash covers the protocol state, so replicas with equal hashes behave alike. It excludes the
-/// state of the RNG ([`TimeoutRng`]), the duration of a disk stall, the age of unused sessions, the
-/// amount of superseded accepts in the log, and which messages are too old to restart a timer.
+/// state of the RNG ([`TimeoutRng`]), the duration of a disk stall, the age of unused sessions, and
+/// which messages are too old to restart a timer.
 ///
 /// `C` is the state machine's [checkpoint](StreamingStateMachine::Checkpoint). A replica that is
 /// used without a [`Node`](crate::node::Node) holds its snapshots whole in memory, because
@@ -97,6 +101,7 @@ pub struct Replica<M, P, C = M> {
     executor: Executor<M>,
     ballots: Ballots,
     followers: Followers,
+    pages: PageWindow,
     freshness: Freshness,
     commits: CommitTracker,
     commands: PendingCommands,
@@ -113,8 +118,8 @@ pub struct Replica<M, P, C = M> {
     pub(crate) snapshots: Snapshots<M, C>,
     downloads: Downloads<M>,
     log: LogState,
-    peer_space: PeerSpace,
-    flow: FlowControl,
+    /// Set if a node's store holds the files.
+    budget: Option<Box<Budget<C>>>,
     repair: Repair,
     /// Whether a step has left slots to apply or to propose, which the next deadline continues.
     has_deferred_work: bool,
@@ -177,6 +182,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             core: Core::new((config, options), recovered, probe, now.mono, rng),
             ballots: Ballots::new(recovered.promised),
             followers: Followers::default(),
+            pages: PageWindow::default(),
             freshness: Freshness::default(),
             commits: CommitTracker::default(),
             commands: PendingCommands::default(),
@@ -193,8 +199,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             snapshots: Snapshots::default(),
             downloads: Downloads::NONE,
             log: LogState::default(),
-            peer_space: PeerSpace::default(),
-            flow: FlowControl::default(),
+            budget: None,
             repair: Repair::default(),
             has_deferred_work: false,
             unsupported: None,
@@ -266,8 +271,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 self.core.elector.on_resign(ballot, now)
             }
             Message::Resign { .. } => {}
-            Message::CatchUp { from: slot } => self.on_catch_up(from, slot, fx),
+            Message::CatchUp { from: slot } => self.on_catch_up(now, from, slot, fx),
             Message::FetchSnapshot { below, at } => {
+                if at == ANY_SNAPSHOT {
+                    self.take_smaller_snapshot(now, from, below, fx);
+                }
                 self.snapshots
                     .send(from, Some((below, at)), &mut self.core, fx)
             }
@@ -323,36 +331,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     self.consider_handover(now);
                 }
             }
-            Control::LowSpace {
-                applied_below,
-                is_exhausted,
+            Control::Budget {
+                room_bytes: room,
+                is_final,
+                wanted_bytes,
             } => {
-                self.on_space_report(
-                    from,
-                    SpaceReport {
-                        at: now,
-                        applied_below,
-                        is_exhausted,
-                    },
-                    fx,
-                );
+                self.on_room_report(now, from, RoomReport { room, is_final }, wanted_bytes, fx);
             }
-            Control::AcceptBacklog { below } => self.log.set_backlog(below),
-            Control::RoomRequest(bytes) => self.on_room_request(now, from, bytes),
-            Control::Room {
-                held_bytes,
-                refused_bytes,
-            } => {
-                self.on_room_report(
-                    now,
-                    from,
-                    RoomReport {
-                        held_bytes,
-                        refused_bytes,
-                    },
-                    fx,
-                );
-            }
+            Control::LowSpace { .. } => self.on_low_space(now, from),
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,
@@ -369,7 +355,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     core.halt(Halt::PromiseLost, HaltCause::UnknownDisk(from), fx);
                 }
             }
-            Control::Boots { .. }
+            Control::AcceptBacklog { .. }
+            | Control::RoomRequest(_)
+            | Control::Room { .. }
+            | Control::Boots { .. }
             | Control::BootVerdict { .. }
             | Control::LaterBoot { .. }
             | Control::BootInquiry(_)
@@ -395,6 +384,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// harmless.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Effects) {
         let now = now.mono;
+        self.maintain_budget(now);
+        self.measure_state(now, fx);
         self.continue_delayed_campaign(now, fx);
         let next = self.ballots.next(&self.core);
         let next = self.ballots.bug_ballot_reuse(next, &mut self.core);
@@ -402,16 +393,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let waits = self.flip(Bug::SlowPromiseNotAwaited, waits, false);
         let (elector, quorum) = (&mut self.core.elector, self.core.members.quorum());
         match elector.on_deadline(now, next, waits, quorum, &mut self.core.probe) {
-            Some(ElectionAction::Canvass(_)) if self.repair.is_running() => {}
+            Some(ElectionAction::Canvass(_))
+                if self.repair.is_running() || self.has_outgrown_disk() => {}
             Some(ElectionAction::Canvass(ballot)) => self.start_pre_vote(now, ballot, fx),
             Some(ElectionAction::StepDown) => self.resign(now, fx),
             None => {}
         }
         // A leader with a hung disk still sends heartbeats, so no follower would start an election.
         let should_resign = self.core.leads().is_some() && self.should_resign_for_disk(now);
-        if self.flip(Bug::HungDiskKeepsLeader, should_resign, false)
-            || self.should_resign_for_space(now)
-        {
+        if self.flip(Bug::HungDiskKeepsLeader, should_resign, false) {
             self.resign(now, fx);
         }
         if self.core.leads().is_some() && now >= self.reads.heartbeat_at() {
@@ -448,7 +438,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.handover.expire(now, &mut self.core) {
             self.resign(now, fx);
         }
-        self.handover.advance(now, &mut self.lease, &mut self.core);
+        self.advance_handover(now);
         self.digests
             .retransmit_if_due(now, &self.executor, &mut self.core, fx);
         if self.digests.forces_resignation(now, &self.core) {
@@ -462,11 +452,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.commits
             .acknowledge_durable(now.mono, lsn, &mut self.core, fx);
         self.apply_chosen(now.mono, fx);
-        if self.log.take_rewritten(&self.core) {
-            self.take_snapshot(fx);
-        } else if self.log.is_cleaning_due(&self.core.config) {
-            self.clean_log(fx);
-        }
         self.activate_era(now.mono, fx);
     }
 
@@ -481,7 +466,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The time at which [`on_deadline`](Self::on_deadline) should be called next.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
-        if self.has_deferred_work || self.snapshots.has_bytes_to_serialise() {
+        let is_measuring = self
+            .budget
+            .as_ref()
+            .is_some_and(|it| it.size.is_measuring());
+        if self.has_deferred_work || is_measuring || self.snapshots.has_bytes_to_serialise() {
             return Some(Mono(0));
         }
         let core = &self.core;

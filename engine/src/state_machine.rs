@@ -133,12 +133,31 @@ pub trait StateMachine: Clone {
         operations.iter().cloned().map(Some).collect()
     }
 
-    /// Whether `operation` cannot grow the state, like a deletion. A cluster that is low on disk
-    /// space refuses all other operations.
+    /// Whether `operation` cannot grow the state, like a deletion. A cluster that has reached the quota of
+    /// its [disk budget](crate::log#disk-space) refuses all other operations.
     ///
-    /// The answer affects only admission, so it may differ between replicas.
+    /// This method and the next two affect only admission, so their answers may differ between replicas.
     fn frees_space(&self, operation: &[u8]) -> bool {
         let _ = operation;
         false
+    }
+
+    /// Returns the total length of the pieces of [`save`](Self::save), or a close upper bound, if that is
+    /// cheap to tell. The node asks after every slot.
+    ///
+    /// Otherwise the node assumes that an operation grows the state by at most its own length, and measures the
+    /// state by saving a clone when that estimate reaches the quota.
+    fn saved_bytes(&self) -> Option<u64> {
+        None
+    }
+
+    /// Returns an upper bound on the bytes that `operation` adds to the saved state, plus the length of its
+    /// result, which a session caches. Operations with `earlier_bytes` in total may be applied before it.
+    ///
+    /// The leader admits the operation only if a quorum has disk space for that much. The default is the
+    /// length of the operation.
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        let _ = earlier_bytes;
+        operation.len() as u64
     }
 }

@@ -44,7 +44,7 @@ pub struct Status {
     pub snapshots: SnapshotStatus,
     /// The repair of a corrupt log, if one is in progress.
     pub repair: Option<RepairStatus>,
-    /// Whether the disk or the ring is so full that the node takes no new commands.
+    /// Whether the node is [low on space](crate::node::Node::is_low_on_space).
     pub is_low_on_space: bool,
     /// The latest applied index at which a quorum of voters had this node's state digest.
     pub verified_index: Option<Slot>,

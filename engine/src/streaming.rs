@@ -150,6 +150,17 @@ pub trait StreamingStateMachine: Sized {
         let _ = operation;
         false
     }
+
+    /// Returns the length of the saved state, if it is known. See [`StateMachine::saved_bytes`].
+    fn saved_bytes(&self) -> Option<u64> {
+        None
+    }
+
+    /// Returns the most that `operation` adds to a snapshot. See [`StateMachine::max_growth`].
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        let _ = earlier_bytes;
+        operation.len() as u64
+    }
 }
 
 impl<M: StateMachine> StreamingStateMachine for M {
@@ -216,5 +227,15 @@ impl<M: StateMachine> StreamingStateMachine for M {
     #[inline]
     fn frees_space(&self, operation: &[u8]) -> bool {
         StateMachine::frees_space(self, operation)
+    }
+
+    #[inline]
+    fn saved_bytes(&self) -> Option<u64> {
+        StateMachine::saved_bytes(self)
+    }
+
+    #[inline]
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        StateMachine::max_growth(self, operation, earlier_bytes)
     }
 }

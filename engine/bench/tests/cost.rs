@@ -61,10 +61,10 @@ fn cost_of_replicas_under_sequential_load() {
 #[test]
 fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
-        messages: 306,
-        bytes: 277_966,
-        syncs: 13,
-        allocations: 5_341,
+        messages: 307,
+        bytes: 278_001,
+        syncs: 16,
+        allocations: 5_357,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }

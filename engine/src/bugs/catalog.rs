@@ -1040,4 +1040,12 @@ bugs! {
         "persistent-memory", "durability-loss", "medium",
         "Recovery ends the log at a corrupt batch, although the switch shows that it was committed.",
         "Alagappan et al., FAST '18 (truncation); synthetic form";
+    LogTakesSnapshotSpace = "log-takes-snapshot-space",
+        "snapshot-truncation-transfer", "liveness", "medium",
+        "The log grows into the part of the disk budget that the next snapshot needs.",
+        "past bug of this engine";
+    BudgetOmitsHeaders = "budget-omits-headers",
+        "wal-fsync-recovery", "resource-leak", "easy",
+        "The ledger does not count file headers and promises against the disk budget.",
+        "synthetic (incomplete accounting)";
 }

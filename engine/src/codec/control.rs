@@ -41,6 +41,7 @@ const KEEPALIVE: u8 = 34;
 const ROOM_REQUEST: u8 = 35;
 const ROOM: u8 = 36;
 const FIRST_MACHINE_VERSION: u8 = 37;
+const BUDGET: u8 = 38;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -69,6 +70,7 @@ pub const fn kind(control: &Control) -> u8 {
         Control::RoomRequest(_) => ROOM_REQUEST,
         Control::Room { .. } => ROOM,
         Control::FirstMachineVersion(_) => FIRST_MACHINE_VERSION,
+        Control::Budget { .. } => BUDGET,
     }
 }
 
@@ -105,6 +107,15 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             out.extend_from_slice(&version.0.to_le_bytes());
         }
         Control::Keepalive(ballot) => put_ballot(out, *ballot),
+        Control::Budget {
+            room_bytes,
+            is_final,
+            wanted_bytes,
+        } => {
+            put_u64(out, *room_bytes);
+            put_u8(out, u8::from(*is_final));
+            put_u64(out, *wanted_bytes);
+        }
         Control::RoomRequest(bytes) => put_u64(out, *bytes),
         Control::Room {
             held_bytes,
@@ -184,6 +195,11 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         MAX_MACHINE_VERSION => Control::MaxMachineVersion(MachineVersion(from.u16()?)),
         FIRST_MACHINE_VERSION => Control::FirstMachineVersion(MachineVersion(from.u16()?)),
         KEEPALIVE => Control::Keepalive(from.ballot()?),
+        BUDGET => Control::Budget {
+            room_bytes: from.u64()?,
+            is_final: from.flag()?,
+            wanted_bytes: from.u64()?,
+        },
         ROOM_REQUEST => Control::RoomRequest(from.u64()?),
         ROOM => Control::Room {
             held_bytes: from.u64()?,
@@ -417,6 +433,11 @@ mod tests {
             Control::MaxMachineVersion(MachineVersion(300)),
             Control::FirstMachineVersion(MachineVersion(299)),
             Control::Keepalive(ballot),
+            Control::Budget {
+                room_bytes: 1 << 40,
+                is_final: true,
+                wanted_bytes: 3,
+            },
             Control::RoomRequest(1 << 33),
             Control::Room {
                 held_bytes: 7,

@@ -25,6 +25,12 @@ impl<'a> Entry<'a> {
         self.key.len() + self.value.len() + self.metadata.len()
     }
 
+    /// Returns the length of the entry in a snapshot.
+    #[inline]
+    pub(super) const fn saved_bytes(&self) -> u64 {
+        (6 + !self.metadata.is_empty() as usize + self.size()) as u64
+    }
+
     /// Returns the entry's term in the store's digest.
     #[inline(always)]
     pub(super) fn digest(&self, key_hash: u64) -> u64 {

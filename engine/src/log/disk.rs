@@ -1,12 +1,13 @@
 //! Submission of disk operations, singly or as a sequential [`Script`], and background removal of
-//! obsolete files.
+//! obsolete files. A node's operations pass through its [`Ledger`].
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
 use crate::io::{Output, Sink};
 use crate::log::backoff::Backoff;
-use crate::time::Mono;
+use crate::log::ledger::{Goals, Ledger};
+use crate::time::{Mono, earlier};
 
 /// Allocates operation ids and tracks the removal of obsolete files.
 ///
@@ -21,12 +22,48 @@ pub(crate) struct DiskState {
     /// Files whose removal failed and awaits a retry.
     failed_removals: Vec<FileName>,
     backoff: Backoff,
+    /// Without a ledger, as in a tool that only reads, space is unlimited.
+    ledger: Option<Box<Ledger>>,
 }
 
 impl DiskState {
-    /// Returns the time at which failed removals are retried.
-    pub(crate) const fn deadline(&self) -> Option<Mono> {
-        self.backoff.until()
+    pub(crate) fn with_ledger(ledger: Ledger) -> Self {
+        Self {
+            ledger: Some(Box::new(ledger)),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn ledger(&self) -> Option<&Ledger> {
+        self.ledger.as_deref()
+    }
+
+    /// Returns the time at which failed removals, and the ledger's own operations, are retried.
+    #[inline]
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        earlier(
+            self.backoff.until(),
+            self.ledger().and_then(Ledger::deadline),
+        )
+    }
+}
+
+/// Appends operations to the outputs of the current step, without a debit.
+pub(super) struct Submitter<'a> {
+    last_id: &'a mut u64,
+    out: &'a mut dyn Sink,
+}
+
+impl Submitter<'_> {
+    pub(super) fn submit(&mut self, what: DiskOp) -> OpId {
+        *self.last_id += 1;
+        let op = OpId(*self.last_id);
+        self.submit_as(op, what);
+        op
+    }
+
+    pub(super) fn submit_as(&mut self, op: OpId, what: DiskOp) {
+        self.out.push(Output::Disk { op, what });
     }
 }
 
@@ -42,14 +79,59 @@ impl<'a> Disk<'a> {
     }
 
     /// Submits an operation and returns its id.
-    pub(crate) fn submit(&mut self, operation: DiskOp) -> OpId {
+    pub(crate) fn submit(&mut self, what: DiskOp) -> OpId {
         self.ops.last_id += 1;
         let op = OpId(self.ops.last_id);
-        self.out.push(Output::Disk {
-            op,
-            what: operation,
-        });
+        if self.ops.ledger.is_some() {
+            self.with_ledger(|ledger, out| ledger.submit(op, what, out));
+        } else {
+            self.out.push(Output::Disk { op, what });
+        }
         op
+    }
+
+    /// Calls `act` with the ledger, and then lets the ledger start its operations.
+    fn with_ledger<T>(
+        &mut self,
+        act: impl FnOnce(&mut Ledger, &mut Submitter<'_>) -> T,
+    ) -> Option<T> {
+        let ledger = self.ops.ledger.as_deref_mut()?;
+        let out = &mut Submitter {
+            last_id: &mut self.ops.last_id,
+            out: self.out,
+        };
+        let result = act(ledger, out);
+        ledger.advance(out);
+        Some(result)
+    }
+
+    pub(crate) fn ledger(&self) -> Option<&Ledger> {
+        self.ops.ledger()
+    }
+
+    /// See [`Ledger::allowance`].
+    pub(crate) fn allowance(&self) -> Option<u64> {
+        self.ledger().map_or(Some(u64::MAX), Ledger::allowance)
+    }
+
+    /// See [`Ledger::potential_allowance`].
+    pub(crate) fn potential_allowance(&self) -> Option<u64> {
+        self.ledger()
+            .map_or(Some(u64::MAX), Ledger::potential_allowance)
+    }
+
+    /// See [`Ledger::potential_free_bytes`].
+    pub(crate) fn potential_free_bytes(&self) -> u64 {
+        self.ledger().map_or(u64::MAX, Ledger::potential_free_bytes)
+    }
+
+    pub(crate) fn set_goals(&mut self, goals: Goals) {
+        self.with_ledger(|ledger, _| ledger.set_goals(goals));
+    }
+
+    /// Keeps the ballast from giving up space for `file`, in place of the last such file.
+    pub(crate) fn set_optional(&mut self, file: FileName) {
+        self.with_ledger(|ledger, _| ledger.set_optional(file));
     }
 
     /// Whether the host performs [`memory`](Self::memory) operations.
@@ -72,20 +154,26 @@ impl<'a> Disk<'a> {
     /// operation has completed.
     pub(crate) fn abandon(&mut self, script: &Script, files: impl IntoIterator<Item = FileName>) {
         for file in files {
-            self.remove_after(script.op, file);
+            match script.op {
+                Some(running) => self.ops.deferred_removals.push((running, file)),
+                None => self.remove(file),
+            }
         }
     }
 
-    /// Removes `file` once the `running` operation, if any, has completed.
-    pub(crate) fn remove_after(&mut self, running: Option<OpId>, file: FileName) {
-        match running {
-            Some(running) => self.ops.deferred_removals.push((running, file)),
-            None => self.remove(file),
+    /// Updates the ledger and the pending removals. Must be called for every completion. Returns `false`
+    /// if the completion is the ledger's alone.
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &DiskResult) -> bool {
+        if self.with_ledger(|ledger, out| ledger.on_disk(now, op, result, out)) == Some(true) {
+            return false;
         }
-    }
-
-    /// Updates the pending removals. Must be called for every completion.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &DiskResult) {
+        if let Ok(DiskOk::Names(names)) = result {
+            let extra = self.with_ledger(|ledger, out| ledger.on_listed(names, out));
+            extra
+                .into_iter()
+                .flatten()
+                .for_each(|file| self.remove(file));
+        }
         let removing = &mut self.ops.removing;
         if let Some(at) = removing.iter().position(|(running, _)| *running == op) {
             let (_, file) = removing.swap_remove(at);
@@ -103,10 +191,12 @@ impl<'a> Disk<'a> {
             let (_, file) = self.ops.deferred_removals.remove(at);
             self.remove(file);
         }
+        true
     }
 
-    /// Retries the failed removals if their backoff has expired.
+    /// Retries the failed operations whose backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono) {
+        self.with_ledger(|ledger, _| ledger.on_deadline(now));
         if self.ops.backoff.take_expired(now) {
             let left = std::mem::take(&mut self.ops.failed_removals);
             left.into_iter().for_each(|file| self.remove(file));
@@ -115,7 +205,7 @@ impl<'a> Disk<'a> {
 }
 
 /// Whether a removal with this result leaves the file absent.
-const fn is_gone(result: &DiskResult) -> bool {
+pub(super) const fn is_gone(result: &DiskResult) -> bool {
     matches!(result, Ok(_) | Err(DiskError::NotFound))
 }
 

@@ -1,36 +1,31 @@
 //! [`FileLog`], the log in segment files with its promise in a pair of files. The parent module
 //! specifies the formats.
 
-use synod_port::files::{DiskError, FileName, OpId};
+use synod_port::files::{FileName, OpId};
 
-use self::space_state::Space;
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
-use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::identity::Identity;
-use crate::log::interface::{Log, LogEvent, Remedy};
+use crate::log::interface::{Log, LogEvent, LogNeeds, LogUsage, Remedy};
 use crate::log::promise::{DurablePromise, PromiseCopy, PromiseWriter, SyncedEnd};
 use crate::log::recovery::RecoveredFiles;
-use crate::log::reserve::Reserve;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::segment::{GroupAlignment, segment_sectors};
-use crate::log::snapshot_files::{LogPosition, SnapshotFiles};
-use crate::log::store::{Compaction, StoreEvent};
+use crate::log::snapshot_files::LogPosition;
 use crate::log::writer::{LogWriter, WriterEvent, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now, Span, earlier};
 
-/// Writes the segments, the promise files and the space reserve.
+/// Writes the segments and the promise files.
 #[derive(Clone, Debug)]
 pub(crate) struct FileLog {
     writer: LogWriter,
     promises: PromiseWriter,
-    space: Space,
     /// Set until this boot's first segment and promise pair are both durable.
     opening: Option<Opening>,
     /// During a repair, the end of the old log. The promise keeps describing that log until the
@@ -65,13 +60,10 @@ impl FileLog {
             synced: log.synced,
             cut: log.cut,
             tail_payload: injected::recovered_tail_not_rewritten(tail_payload, probe).into(),
-            // The last boot may have released the reserve, and a full-size segment would take that
-            // room.
-            begins_small: log.segments.len() > 1,
             segments: std::mem::take(&mut log.segments),
             is_provisional: found.lost.is_some(),
         };
-        let writer = LogWriter::open(start, disk, probe);
+        let writer = LogWriter::open(start, &log.records, disk, probe);
         let old_end = found.lost.map(|_| promise.synced);
         let promise = PromiseCopy {
             synced: old_end.unwrap_or_else(|| writer.synced_end()),
@@ -81,7 +73,6 @@ impl FileLog {
         Self {
             writer,
             promises: PromiseWriter::open(promise, old_files, disk, probe),
-            space: Space::new(Reserve::open(found.number, found.reserve)),
             opening: Some(Opening::default()),
             old_end,
             confirmed_end: SyncedEnd::default(),
@@ -108,15 +99,11 @@ impl FileLog {
         };
         // Only the promise can reveal the loss of the last segment.
         if self.writer.take_new_synced_segment() {
-            self.space.check_at = 0;
             self.promises.record_log_end(self.synced_end(), disk, probe);
         }
         Some(LogEvent::Durable(match written {
             WriterEvent::Opened => Lsn(0),
-            WriterEvent::Durable(lsn) => {
-                self.writer.finish_rewrite(lsn);
-                lsn
-            }
+            WriterEvent::Durable(lsn) => lsn,
         }))
     }
 }
@@ -130,10 +117,6 @@ impl Log for FileLog {
     ) {
         records.for_each(|record| self.writer.append(record));
         self.writer.start_next_group(disk, probe);
-    }
-
-    fn begin_rewrite(&mut self, rewritten: LogRewrite) {
-        self.writer.begin_rewrite(rewritten);
     }
 
     fn promise(
@@ -178,13 +161,6 @@ impl Log for FileLog {
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
     ) -> Option<LogEvent> {
-        // The reserve goes first. `on_no_space` removes its file, and would wait forever for an
-        // operation that has just completed.
-        let is_reserve = self.space.reserve.is_running(op);
-        self.space.reserve.on_disk(now.mono, op, result, disk);
-        if *result == Err(DiskError::NoSpace) {
-            self.on_no_space(is_reserve, disk);
-        }
         let event = self.complete(now, op, result, disk, probe)?;
         let Some(opening) = &mut self.opening else {
             return Some(event);
@@ -214,32 +190,38 @@ impl Log for FileLog {
     fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut impl Probe) {
         self.writer.on_deadline(now, disk, probe);
         self.promises.on_deadline(now, disk, probe);
-        self.space.reserve.on_deadline(now.mono, disk);
     }
 
     #[inline]
     fn deadline(&self) -> Option<Mono> {
-        let writers = earlier(self.writer.deadline(), self.promises.deadline());
-        earlier(writers, self.space.reserve.deadline())
+        earlier(self.writer.deadline(), self.promises.deadline())
     }
 
     #[inline]
-    fn poll(
-        &mut self,
-        snapshots: &mut SnapshotFiles,
-        compaction: Compaction,
-        disk: &mut Disk<'_>,
-        probe: &mut impl Probe,
-    ) -> Option<StoreEvent> {
-        self.manage_space(snapshots, compaction, disk, probe)
+    fn poll(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<LogEvent> {
+        self.writer.resume(disk, probe);
+        None
     }
 
-    fn on_open_bytes(&mut self, bytes: u64, snapshots: &SnapshotFiles) {
-        self.plan_rewrite(bytes, snapshots);
+    #[inline]
+    fn needs(&self, _: &Disk<'_>) -> LogNeeds {
+        self.writer.needs()
     }
 
-    fn is_disk_full(&self) -> bool {
-        self.space.is_low()
+    fn usage(&self, base: LogPosition, below: Slot) -> LogUsage {
+        self.writer.usage(base, below)
+    }
+
+    fn copy_open_records(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
+        self.writer.copy_open_records(disk, probe);
+    }
+
+    fn close_slots(&mut self, below: Slot) {
+        self.writer.open.commit(below);
+    }
+
+    fn forget_garbage(&mut self) {
+        self.writer.forget_garbage();
     }
 
     fn replay_start(&self, below: Slot, probe: &mut impl Probe) -> LogPosition {
@@ -251,7 +233,6 @@ impl Log for FileLog {
     }
 
     fn trim(&mut self, base: LogPosition, disk: &mut Disk<'_>) {
-        self.space.check_at = 0;
         self.writer.remove_segments_below(base.segment, disk);
     }
 
@@ -306,8 +287,10 @@ impl Log for FileLog {
     }
 
     fn files(&self) -> Vec<FileName> {
-        let files = self.writer.files().chain(self.promises.all_files());
-        files.chain(self.space.reserve.file()).collect()
+        self.writer
+            .files()
+            .chain(self.promises.all_files())
+            .collect()
     }
 
     fn accounted_bytes(&self) -> u64 {
@@ -323,5 +306,3 @@ impl Log for FileLog {
 }
 
 mod injected;
-mod space;
-mod space_state;

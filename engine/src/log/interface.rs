@@ -2,15 +2,14 @@
 
 use synod_port::files::{FileName, OpId};
 
-use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::file_log::FileLog;
 use crate::log::ring::RingLog;
 use crate::log::scrub_target::ScrubTarget;
-use crate::log::snapshot_files::{LogPosition, SnapshotFiles};
-use crate::log::store::{Compaction, StoreEvent};
+use crate::log::snapshot_files::LogPosition;
+use crate::log::store::StoreEvent;
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now, Span};
@@ -50,6 +49,32 @@ pub(crate) enum Remedy {
     Snapshot,
 }
 
+/// The space that a compaction can free in a log, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogUsage {
+    /// The part that a new snapshot makes unnecessary, and the newest one does not.
+    pub freed_by_snapshot: u64,
+    /// The disk space for a copy of the open records, if the next snapshot would then free more.
+    pub copy_bytes: Option<u64>,
+}
+
+/// What a log needs to continue.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogNeeds {
+    /// The [room](crate::budget) beyond the state with which the log runs at full speed.
+    pub wanted_room: u64,
+    /// Set if the next record waits for this much [allowance](Disk::allowance).
+    pub blocked_bytes: Option<u64>,
+    /// The disk space that the log takes even when it is empty.
+    pub fixed_bytes: u64,
+    /// The bytes that fit in that space, for a log that keeps its records there.
+    pub bytes_left: Option<u64>,
+    /// Whether boots, errors or elections have left so much in the log that a compaction is due.
+    pub has_garbage: bool,
+    /// Whether a copy of the open records is not durable yet.
+    pub is_copying: bool,
+}
+
 /// Declares [`Log`], and implements it for [`AnyLog`] by forwarding each method.
 macro_rules! log_interface {
     ($($(#[$doc:meta])* fn $name:ident($self:ident: $receiver:ty $(, $arg:ident: $type:ty)*) $(-> $result:ty)?;)+) => {
@@ -79,8 +104,6 @@ pub(crate) enum AnyLog {
 log_interface! {
     /// Appends records, oldest first.
     fn append(self: &mut Self, records: impl Iterator<Item = Record>, disk: &mut Disk<'_>, probe: &mut impl Probe);
-    /// Notes that the next records supersede the earlier ones for their slots.
-    fn begin_rewrite(self: &mut Self, rewritten: LogRewrite);
     /// Makes a promise durable. Returns the durable promise if it is already that high.
     fn promise(self: &mut Self, ballot: Ballot, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<Ballot>;
     /// Returns the disk by which this node knows the founder at `node`.
@@ -92,19 +115,25 @@ log_interface! {
     /// Sets the lease length that is stored with the next promise.
     fn set_lease(self: &mut Self, lease: Span);
 
-    /// Handles a completion. Ignores the operations of other components, unless the disk is full.
+    /// Handles a completion. Ignores the operations of other components.
     fn on_disk(self: &mut Self, now: Now, op: OpId, result: &DiskResult, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<LogEvent>;
     /// Runs the retries and reads that are due.
     fn on_deadline(self: &mut Self, now: Now, disk: &mut Disk<'_>, probe: &mut impl Probe);
     /// Returns the time at which [`on_deadline`](Self::on_deadline) must next be called.
     fn deadline(self: &Self) -> Option<Mono>;
-    /// Manages the log's space, and returns an event that no single completion reports.
-    fn poll(self: &mut Self, snapshots: &mut SnapshotFiles, compaction: Compaction, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<StoreEvent>;
-    /// Receives the size of the replica's open slots, in answer to [`StoreEvent::MeasureOpenSlots`].
-    fn on_open_bytes(self: &mut Self, bytes: u64, snapshots: &SnapshotFiles);
-    /// Whether the disk is so full that optional files must not be written.
-    fn is_disk_full(self: &Self) -> bool;
+    /// Continues with records that have waited for space, and returns an event that no single completion reports.
+    fn poll(self: &mut Self, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<LogEvent>;
 
+    /// Returns what the log needs to continue.
+    fn needs(self: &Self, disk: &Disk<'_>) -> LogNeeds;
+    /// Measures the log for a snapshot of the slots below `below`. Replay starts at `base` after the newest one.
+    fn usage(self: &Self, base: LogPosition, below: Slot) -> LogUsage;
+    /// Starts to copy the open records to the end of the log, ahead of the queued records.
+    fn copy_open_records(self: &mut Self, disk: &mut Disk<'_>, probe: &mut impl Probe);
+    /// Notes that a snapshot of the slots below `below` is durable, so that no copy needs their records.
+    fn close_slots(self: &mut Self, below: Slot);
+    /// Notes that the snapshot for the [garbage](LogNeeds::has_garbage) has been requested.
+    fn forget_garbage(self: &mut Self);
     /// Returns where replay must start after a snapshot of the slots below `below`.
     fn replay_start(self: &Self, below: Slot, probe: &mut impl Probe) -> LogPosition;
     /// Returns the position of the oldest record that is kept.

@@ -2,7 +2,7 @@
 //! restart. The parent module specifies the format.
 //!
 //! Safety does not depend on the file. Missing or corrupt bytes are fetched again, and the file is
-//! removed if a write fails.
+//! removed if a write fails or the disk budget needs its space.
 
 use synod_assert::{Limit, limit};
 use synod_port::files::{DiskOk, DiskOp, FileName, OpId};
@@ -23,7 +23,8 @@ pub(crate) const PREFIX: &str = "part-";
 /// Fixed: it is part of a stored format.
 const POSITION_TAG: u64 = 1 << 62;
 
-/// The maximum bytes that are buffered for a slow disk. Beyond it, the file is abandoned.
+/// At half of this many bytes that are buffered for a slow disk, the download pauses. At five times as many, which leaves
+/// room for its window, the file is abandoned.
 const MAX_BUFFERED_BYTES: Limit<usize> = limit!(
     "download-buffer-bytes",
     if cfg!(test) { 1_500 } else { 1 << 22 },
@@ -102,7 +103,7 @@ impl PartialSnapshot {
             growing.buffer.extend_from_slice(&part.bytes);
             self.write(disk);
         }
-        if matches!(&self.file, Some((_, FileState::Appending(growing))) if MAX_BUFFERED_BYTES.is_exceeded_by(growing.buffer.len()))
+        if matches!(&self.file, Some((_, FileState::Appending(growing))) if MAX_BUFFERED_BYTES.is_exceeded_by(growing.buffer.len() / 5))
         {
             self.remove(disk);
         }
@@ -221,6 +222,11 @@ impl PartialSnapshot {
         }
         let (file, is_new) = (numbered_name(PREFIX, *number), growing.sector == 0);
         let data = growing.sectors(&self.identity, *number);
+        // A further block and a name may be needed.
+        if disk.potential_allowance() < Some((data.len() + 9 * SECTOR) as u64) {
+            return self.remove(disk);
+        }
+        disk.set_optional(file);
         let sectors =
             u32::try_from(data.len() / SECTOR).expect("a snapshot has less than 2^40 bytes");
         let written = [write(file, growing.sector, data), DiskOp::Sync(file)];

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use synod_assert::{Limit, limit};
-use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_port::files::{Bytes, DiskOk, DiskOp, FileName, OpId};
 
 pub use self::redundancy::RedundancyLoss;
 use self::ring_reads::{RingFile, RingRange};
@@ -23,7 +23,6 @@ use crate::log::identity::Identity;
 use crate::log::partial_snapshot;
 use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
-use crate::log::reserve;
 use crate::log::ring::{self, RecoveredRing};
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
 use crate::log::snapshot_file::{ScanError, SnapshotFile, SnapshotScan, is_full_read, read_bytes};
@@ -79,8 +78,6 @@ pub(crate) struct RecoveredFiles {
     pub reread: Option<Box<Recovery>>,
     /// The number of the newest `part-` file.
     pub part: Option<u64>,
-    /// The number of the newest reserve file.
-    pub reserve: Option<u64>,
     /// One more than the highest number of any file other than a promise copy.
     pub number: u64,
 }
@@ -147,7 +144,6 @@ pub(crate) struct Recovery {
     /// The names of the promise files that recovery could not read.
     unreadable_promises: Vec<FileName>,
     part: Option<u64>,
-    reserve: Option<u64>,
     /// The slot in the name of a `halt-` file, if one exists.
     halted_at: Option<Slot>,
     /// The peer in the name of a `refused-` file, if one exists. The files can still be read.
@@ -220,12 +216,6 @@ impl Recovery {
                 Progress::Step(_) => return None,
                 Progress::Failed(_) => {
                     disk.remove(numbered_name("tmp-", self.number - 1));
-                    // The next boot needs room for this test.
-                    if let Some(number) =
-                        self.reserve.take_if(|_| result == Err(DiskError::NoSpace))
-                    {
-                        disk.remove(numbered_name(reserve::PREFIX, number));
-                    }
                     return Some(self.evaluate(probe));
                 }
                 Progress::Done => {}
@@ -527,10 +517,10 @@ impl Recovery {
             disk.remove(file);
         } else if let Some(number) = number_in(file, partial_snapshot::PREFIX) {
             self.number = self.number.max(number + 1);
-            keep_newest(&mut self.part, partial_snapshot::PREFIX, number, disk);
-        } else if let Some(number) = number_in(file, reserve::PREFIX) {
-            self.number = self.number.max(number + 1);
-            keep_newest(&mut self.reserve, reserve::PREFIX, number, disk);
+            if let Some(other) = self.part {
+                disk.remove(numbered_name(partial_snapshot::PREFIX, other.min(number)));
+            }
+            self.part = self.part.max(Some(number));
         } else if let Some(number) = number_in(file, snapshot_files::PREFIX) {
             self.number = self.number.max(number + 1);
             self.newest_snapshot = self.newest_snapshot.max(number);
@@ -557,15 +547,6 @@ impl Recovery {
             self.waiting.push_back(ReadTarget::Promise(file).job());
         }
     }
-}
-
-/// Of the files `newest` and `found` with this prefix, keeps the higher number and removes the
-/// other.
-fn keep_newest(newest: &mut Option<u64>, prefix: &str, found: u64, disk: &mut Disk<'_>) {
-    if let Some(other) = *newest {
-        disk.remove(numbered_name(prefix, other.min(found)));
-    }
-    *newest = Some(found).max(*newest);
 }
 
 /// Returns the length with which to read a segment again, if an earlier configuration made it

@@ -107,12 +107,14 @@ pub(crate) struct SegmentSummary {
     /// The segment's number and its first group.
     pub start: LogPosition,
     /// One past the highest slot for which the segment holds an accept or a learned value, ignoring
-    /// records that have been rewritten in this boot.
+    /// records that are known to have a later copy.
     pub end: Slot,
     /// Whether a boot or an I/O error started the segment, rather than a full predecessor.
     pub started_early: bool,
-    /// The encoded size of the segment's accepts and learned values, in bytes.
-    pub record_bytes: u64,
+    /// The number of the segment's records.
+    pub records: usize,
+    /// The length of the file in bytes, or 0 if the newest snapshot covered the segment at boot.
+    pub bytes: u64,
 }
 
 impl SegmentSummary {
@@ -123,7 +125,8 @@ impl SegmentSummary {
             start: LogPosition { segment, group: 0 },
             end: Slot(0),
             started_early: false,
-            record_bytes: 0,
+            records: 0,
+            bytes: 0,
         }
     }
 
@@ -131,8 +134,8 @@ impl SegmentSummary {
     pub(crate) fn add_record(&mut self, record: &Record) {
         if let Record::Vote { slot, .. } | Record::Learned { slot, .. } = record {
             self.end = self.end.max(slot.next());
-            self.record_bytes += record::encoded_len(record) as u64;
         }
+        self.records += 1;
     }
 }
 
@@ -381,7 +384,8 @@ impl Replayer {
             },
             end: Slot(0),
             started_early: segment.header.cuts(),
-            record_bytes: 0,
+            records: 0,
+            bytes: u64::from(segment.header.sectors) * SECTOR as u64,
         });
         let mut at = segment.align(1);
         while at < segment.end() && self.next <= segment.limit {

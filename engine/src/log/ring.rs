@@ -80,7 +80,7 @@
 //!
 //! After a failed fence, corruption or a poisoned line, the node stops writing to the file. It writes
 //! the log, which it has in memory, to a new file with the next number, and then removes the old
-//! one. If the device lacks the room for both, the new ring may get half the capacity.
+//! one. If the device lacks the space for both, the new ring is smaller, and grows once the old one is gone.
 //!
 //! A repair also starts a new file, but keeps the old one until the repair's snapshot is durable.
 //! Until then a boot takes only the promise from the new file. The new positions start 2^40 after
@@ -91,33 +91,26 @@
 //! A snapshot's header has the position at which replay starts in bytes 40..48. The tail follows the
 //! older of the two snapshots.
 //!
-//! | condition | action |
-//! |---|---|
-//! | A third of the ring was written since the newest snapshot. | A snapshot is taken. |
-//! | Half was, and uncommitted slots keep a snapshot from freeing it. | They are copied to the end first. |
-//! | Three quarters are in use. | The older snapshot is given up. If that is not enough, the node takes no new commands. |
-//! | No snapshot can make room, and a record does not fit or uncommitted slots crowd the ring. | The log is relocated to a ring of twice the capacity. If the disk lacks the space, the old ring stays in use until the next attempt. |
-//! | The leader asks for more room than a quarter of the ring. | The ring grows in the same way, before the replica reports the room. |
+//! A commit leaves space for a copy of the open records, and the store [compacts](super#disk-space) a ring
+//! like a log in files. If the open records and the next record exceed an eighth of a full ring, the log is
+//! relocated to a larger one, as soon as the disk budget covers that.
 
-use synod_port::files::{DiskError, FileName, OpId};
+use synod_port::files::{FileName, OpId};
 
 pub(crate) use self::layout::{PREFIX, TEMPORARY_PREFIX, file_name};
 pub(crate) use self::replay::{RingHead, RingImage, undecodable_record};
 use self::scrub::RingScrubber;
-use self::space::RingSpace;
 pub(crate) use self::state::{RecoveredRing, RingState, format};
 use self::writer::RingWriter;
 use crate::config::Config;
-use crate::effects::LogRewrite;
 use crate::fact::Fact;
 use crate::ids::{Ballot, DiskTag, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
-use crate::log::interface::{Log, LogEvent, Remedy};
+use crate::log::interface::{Log, LogEvent, LogNeeds, LogUsage, Remedy};
 use crate::log::promise::PromiseCopy;
 use crate::log::scrub_target::ScrubTarget;
-use crate::log::snapshot_files::{LogPosition, SnapshotFiles};
-use crate::log::store::{Compaction, StoreEvent};
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now, Span, earlier};
@@ -127,7 +120,6 @@ use crate::time::{Mono, Now, Span, earlier};
 pub(crate) struct RingLog {
     writer: RingWriter,
     scrubber: RingScrubber,
-    space: RingSpace,
 }
 
 /// Returns a position of the ring as a snapshot's header stores it.
@@ -150,7 +142,6 @@ impl RingLog {
         Self {
             writer: RingWriter::open(found, promise, disk, probe),
             scrubber: RingScrubber::new(config.scrub_interval, config.scrub_bytes),
-            space: RingSpace::default(),
         }
     }
 }
@@ -164,10 +155,6 @@ impl Log for RingLog {
     ) {
         records.for_each(|record| self.writer.enqueue(record));
         self.writer.advance(disk, probe);
-    }
-
-    fn begin_rewrite(&mut self, rewritten: LogRewrite) {
-        self.writer.begin_rewrite(rewritten);
     }
 
     fn promise(
@@ -215,7 +202,6 @@ impl Log for RingLog {
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
     ) -> Option<LogEvent> {
-        self.space.has_hit_full_disk |= *result == Err(DiskError::NoSpace);
         if self.scrubber.on_disk(now.mono, op, result, &self.writer) {
             probe.fact(|| Fact::FoundDamage(self.writer.state().file()));
             self.writer.relocate(disk, probe);
@@ -237,28 +223,29 @@ impl Log for RingLog {
         earlier(self.writer.deadline(), self.scrubber.deadline())
     }
 
-    fn poll(
-        &mut self,
-        snapshots: &mut SnapshotFiles,
-        compaction: Compaction,
-        disk: &mut Disk<'_>,
-        probe: &mut impl Probe,
-    ) -> Option<StoreEvent> {
-        let request = self
-            .space
-            .manage(&mut self.writer, snapshots, compaction, disk);
+    fn poll(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) -> Option<LogEvent> {
         self.writer.advance(disk, probe);
-        request.or_else(|| self.writer.take_event()?.for_node())
+        self.writer.take_event()
     }
 
-    fn on_open_bytes(&mut self, bytes: u64, snapshots: &SnapshotFiles) {
-        self.space.plan_rewrite(bytes, &self.writer, snapshots);
+    fn needs(&self, disk: &Disk<'_>) -> LogNeeds {
+        self.writer.needs(disk)
     }
 
-    /// A full ring says nothing about the disk, and a full disk has already lost the optional files.
-    fn is_disk_full(&self) -> bool {
-        false
+    fn usage(&self, base: LogPosition, below: Slot) -> LogUsage {
+        self.writer.usage(base.group, below)
     }
+
+    fn copy_open_records(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
+        self.writer.copy_open_records(disk, probe);
+    }
+
+    /// A ring has no garbage of its own: it is compacted as it fills.
+    fn close_slots(&mut self, below: Slot) {
+        self.writer.open.commit(below);
+    }
+
+    fn forget_garbage(&mut self) {}
 
     fn replay_start(&self, below: Slot, _: &mut impl Probe) -> LogPosition {
         log_position(self.writer.replay_start(below))
@@ -316,6 +303,5 @@ pub(crate) mod layout;
 mod relocation;
 mod replay;
 mod scrub;
-mod space;
 mod state;
 mod writer;

@@ -7,8 +7,9 @@
 use std::sync::Arc;
 
 use synod_assert::{Limit, limit};
-use synod_port::files::{DiskError, DiskOp, FileName, OpId};
+use synod_port::files::{DiskOp, FileName, OpId};
 
+use crate::budget::Formula;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
@@ -116,25 +117,9 @@ struct PendingSnapshot {
     /// The length of the file with those groups.
     bytes: u64,
     step: WriteStep,
-    /// Set while the last attempt has failed for lack of space.
-    lack: Option<SnapshotShortfall>,
+    /// The expected length of the state. An attempt waits until the disk can hold that much.
+    length: u64,
 }
-
-/// A snapshot that did not fit.
-#[derive(Clone, Copy, Debug)]
-struct SnapshotShortfall {
-    /// The length that the file could not reach.
-    bytes: u64,
-    /// The number of backoffs that an exhausted disk still waits before the next attempt.
-    waits: u64,
-}
-
-/// An exhausted disk waits one backoff for each such part of a snapshot that did not fit, which
-/// limits the attempts to 2 MiB/s.
-const BYTES_PER_WAIT: Limit<u64> = limit!("snapshot-bytes-per-wait", 512 << 10, 512..=16384);
-/// The limit on those backoffs, which is 30 s.
-/// Fixed: it only shortens a wait that `BYTES_PER_WAIT` varies.
-const MAX_WAITS: u64 = 120;
 
 #[derive(Clone, Debug)]
 enum WriteStep {
@@ -149,13 +134,13 @@ enum WriteStep {
 }
 
 impl PendingSnapshot {
-    const fn new(below: Slot, step: WriteStep) -> Self {
+    const fn new(below: Slot, length: u64, step: WriteStep) -> Self {
         Self {
             below,
             groups: 0,
             bytes: 0,
             step,
-            lack: None,
+            length,
         }
     }
 
@@ -193,16 +178,22 @@ impl SnapshotFiles {
         }
     }
 
-    /// Starts a snapshot of the slots below `below`. Cancels a snapshot that is still being
-    /// written.
-    pub(crate) fn begin<P: Probe>(&mut self, below: Slot, disk: &mut Disk<'_>, probe: &mut P) {
+    /// Starts a snapshot of the slots below `below`, with a state of about `length` bytes. Cancels a
+    /// snapshot that is still being written.
+    pub(crate) fn begin<P: Probe>(
+        &mut self,
+        below: Slot,
+        length: u64,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
         self.abandon(disk, probe);
-        self.pending = Some(PendingSnapshot::new(below, WriteStep::Waiting));
+        self.pending = Some(PendingSnapshot::new(below, length, WriteStep::Waiting));
     }
 
     /// Returns the offset in the state from which the next group is needed, if one is needed now.
-    pub(crate) fn wanted_offset(&self) -> Option<u64> {
-        let work = self.pending.as_ref()?;
+    pub(crate) fn wanted_offset(&self, disk: &Disk<'_>) -> Option<u64> {
+        let work = self.pending.as_ref().filter(|_| !self.lacks_space(disk))?;
         matches!(work.step, WriteStep::Waiting).then(|| u64::from(work.groups) * GROUP_BYTES as u64)
     }
 
@@ -218,6 +209,17 @@ impl SnapshotFiles {
             return;
         };
         let group = work.groups;
+        if disk
+            .ledger()
+            .is_some_and(|it| Self::space_for(state.len() as u64, disk) > it.unused_of_limit())
+        {
+            // The state is larger than expected.
+            let length = work
+                .length
+                .max(u64::from(group) * GROUP_BYTES as u64 + state.len() as u64);
+            let below = work.below;
+            return self.begin(below, length, disk, &mut ());
+        }
         work.groups += 1;
         self.number += u64::from(group == 0);
         let number = self.number - 1;
@@ -258,14 +260,7 @@ impl SnapshotFiles {
         match (script.on_disk(op, result, disk)?, &work.step) {
             (Progress::Step(_), _) => None,
             (Progress::Failed(_), _) => {
-                let (bytes, waits) = (
-                    work.bytes,
-                    MAX_WAITS.min(work.bytes / BYTES_PER_WAIT.cap(work.bytes + 1)),
-                );
                 self.abandon(disk, probe);
-                if let (Some(work), Err(DiskError::NoSpace)) = (&mut self.pending, result) {
-                    work.lack = Some(SnapshotShortfall { bytes, waits });
-                }
                 self.backoff.start(now.mono);
                 injected::failed_snapshot_dropped(self, probe);
                 None
@@ -412,48 +407,48 @@ impl SnapshotFiles {
         })
     }
 
+    /// Returns the size of all retained files in bytes.
+    pub(crate) fn retained_bytes(&self) -> u64 {
+        self.retained
+            .iter()
+            .map(|kept| kept.file.file_bytes())
+            .sum()
+    }
+
     /// Whether `other` is a snapshot that is older than an intact one.
     pub(crate) fn supersedes(&self, other: FileName) -> bool {
         let numbers = number_in(other, PREFIX).zip(self.retained.last());
         numbers.is_some_and(|(other, newest)| other < newest.file.number)
     }
 
-    /// Cancels a snapshot that reaches beyond `slot` and awaits a retry. Returns whether there was
-    /// one.
-    pub(crate) fn cancel_failed_above(&mut self, slot: Slot) -> bool {
-        let is_failed = |work: &mut PendingSnapshot| work.has_failed() && work.below > slot;
-        self.pending.take_if(is_failed).is_some()
+    /// Returns the snapshot that is the newest.
+    pub(crate) fn newest_id(&self) -> Option<SnapshotId> {
+        self.retained.last().map(|kept| kept.file.id)
     }
 
-    /// Cancels a snapshot that ends before `slot` and did not fit. Returns whether there was one.
-    pub(crate) fn cancel_failed_below(&mut self, slot: Slot) -> bool {
-        let is_failed = |work: &mut PendingSnapshot| work.lack.is_some() && work.below < slot;
-        self.pending.take_if(is_failed).is_some()
+    /// Returns the first slot that is not in the snapshot in progress.
+    pub(crate) fn pending_below(&self) -> Option<Slot> {
+        self.pending.as_ref().map(|work| work.below)
     }
 
-    /// Returns the bytes that the disk lacked for the snapshot that awaits a retry.
-    pub(crate) fn lacked_bytes(&self) -> Option<u64> {
-        Some(self.pending.as_ref()?.lack?.bytes)
+    /// Returns the bytes that the current attempt has written.
+    pub(crate) fn pending_bytes(&self) -> u64 {
+        self.pending.as_ref().map_or(0, |work| work.bytes)
     }
 
-    /// Reports whether the disk has room for the [lacked bytes](Self::lacked_bytes) now. An
-    /// exhausted disk makes no attempt for as long as each step reports that it has none.
-    pub(crate) fn set_room(&mut self, has_room: bool) {
-        if let Some(work) = &mut self.pending {
-            let lack = work.lack.filter(|_| !has_room);
-            work.lack = lack.map(|lack| SnapshotShortfall { waits: 1, ..lack });
-        }
+    /// Returns the free space that a state of `length` bytes needs. It leaves enough for a new promise pair.
+    pub(crate) fn space_for(length: u64, disk: &Disk<'_>) -> u64 {
+        let file = |formula: Formula| {
+            formula.file_bytes(Formula::in_sectors(length) + 2 * SECTOR as u64)
+                + 2 * formula.file_bytes(1)
+        };
+        disk.ledger().map_or(0, |ledger| file(ledger.formula))
     }
 
-    /// Starts an expired backoff again, if the snapshot should wait longer for space.
-    pub(crate) fn wait_for_room(&mut self, now: Now) {
-        if let Some(lack) = self.pending.as_mut().and_then(|work| work.lack.as_mut())
-            && lack.waits > 0
-            && self.backoff.take_expired(now.mono)
-        {
-            lack.waits -= 1;
-            self.backoff.start(now.mono);
-        }
+    /// Whether a snapshot waits for disk space that only a removal can provide.
+    pub(crate) fn lacks_space(&self, disk: &Disk<'_>) -> bool {
+        let work = self.pending.as_ref().filter(|work| work.groups == 0);
+        work.is_some_and(|work| Self::space_for(work.length, disk) > disk.potential_free_bytes())
     }
 
     /// Removes all snapshots but the newest, and returns where replay starts after that one.
@@ -489,7 +484,7 @@ impl SnapshotFiles {
         if self.backoff.take_expired(now.mono)
             && let Some(work) = &mut self.pending
         {
-            (work.step, work.lack) = (WriteStep::Waiting, None);
+            work.step = WriteStep::Waiting;
         }
     }
 
@@ -503,7 +498,10 @@ impl SnapshotFiles {
         let Some(work) = &mut self.pending else {
             return;
         };
-        let attempt = std::mem::replace(work, PendingSnapshot::new(work.below, WriteStep::Failed));
+        let attempt = std::mem::replace(
+            work,
+            PendingSnapshot::new(work.below, work.length, WriteStep::Failed),
+        );
         if attempt.groups == 0 || !probe.flip(Bug::AbandonedSnapshotStays, true, false) {
             return;
         }
@@ -525,7 +523,7 @@ impl SnapshotFiles {
         base: LogPosition,
         disk: &mut Disk<'_>,
     ) {
-        if let Some(at) = self.wanted_offset() {
+        if let Some(at) = self.wanted_offset(disk) {
             let rest = &snapshot.state[at as usize..];
             let last = (rest.len() <= GROUP_BYTES).then(|| (snapshot.id(), base));
             self.write_group(&rest[..rest.len().min(GROUP_BYTES)], last, disk);
@@ -552,7 +550,7 @@ mod tests {
         let mut archive = SnapshotFiles::open(Identity::EXAMPLE, 1, &[]);
         let snapshot = Snapshot::new(Slot(1), vec![1; 20 * GROUP_BYTES]);
         let mut disk = Disk::new(&mut ops, &mut out);
-        archive.begin(snapshot.below, &mut disk, &mut probe);
+        archive.begin(snapshot.below, 0, &mut disk, &mut probe);
         let (mut waiting, mut most) = (0, 0);
         while archive.is_saving() {
             let mut disk = Disk::new(&mut ops, &mut out);
@@ -582,7 +580,7 @@ mod tests {
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut archive = SnapshotFiles::open(Identity::EXAMPLE, 1, &[]);
-        archive.begin(Slot(1), &mut disk, &mut probe);
+        archive.begin(Slot(1), 0, &mut disk, &mut probe);
         archive.check_invariants(&probe);
         archive.abandon(&mut disk, &mut probe);
         archive.check_invariants(&probe);

@@ -18,8 +18,11 @@ use crate::snapshot::SnapshotChunk;
 const MAX_EXTENT_BYTES: Limit<u64> = limit!("extent-bytes", 1 << 18, 1..=4096);
 /// The most chunks in an extent.
 const MAX_EXTENT_CHUNKS: Limit<u64> = limit!("extent-chunks", 64, 1..=4);
-/// The most extents that are in memory or being read.
+/// The most extents that stay in memory.
 const MAX_EXTENTS: Limit<usize> = limit!("extents", 16, 1..=2);
+/// Up to this many times as many extents are being read, which covers more than one peer's window of requests.
+/// Fixed: the limit that it multiplies varies.
+const READING_FACTOR: usize = 5;
 /// The most requests that wait for one read. A peer repeats a request that was dropped.
 const MAX_WAITING: Limit<usize> = limit!("extent-waiters", 256, 1..=1);
 /// The maximum size of a chunk in bytes, for any configuration.
@@ -100,10 +103,8 @@ impl SnapshotReader {
                 .cap(MAX_EXTENT_BYTES.cap(rest) / self.chunk_bytes)
                 .max(1),
         );
-        if MAX_EXTENTS.is_reached_by(self.extents.len()) {
-            let is_verified = |extent: &Extent| matches!(extent.content, Content::Verified(_));
-            let oldest = self.extents.iter().position(is_verified)?;
-            self.extents.remove(oldest);
+        if !self.evict() && MAX_EXTENTS.is_reached_by(self.extents.len() / READING_FACTOR) {
+            return None;
         }
         let read = disk.submit(file.read_op(&range));
         self.extents.push_back(Extent {
@@ -112,6 +113,18 @@ impl SnapshotReader {
             content: Content::Reading(read, vec![(to, wanted)]),
         });
         None
+    }
+
+    /// Drops the oldest verified extent if the limit is reached. Returns whether there is room for another.
+    fn evict(&mut self) -> bool {
+        let is_verified = |extent: &Extent| matches!(extent.content, Content::Verified(_));
+        !MAX_EXTENTS.is_reached_by(self.extents.len())
+            || self
+                .extents
+                .iter()
+                .position(is_verified)
+                .and_then(|oldest| self.extents.remove(oldest))
+                .is_some()
     }
 
     /// Handles a completion, and returns the chunks to send with their recipients, or the file if
@@ -138,6 +151,9 @@ impl SnapshotReader {
         let chunk = |(to, range): &(NodeId, Range<u64>)| (*to, extent.chunk(&state, range));
         let chunks = waiting.iter().map(chunk).collect();
         extent.content = Content::Verified(state);
+        if self.extents.len() > MAX_EXTENTS.get() {
+            self.evict();
+        }
         Some(Ok(chunks))
     }
 

@@ -12,7 +12,6 @@ use self::repair::Repair;
 use crate::boots::{Boot, BootHistory, BootId, Progress};
 use crate::config::Config;
 use crate::contract;
-use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::backoff::{Backoff, MAX_DELAY};
@@ -22,6 +21,7 @@ use crate::log::file_log::FileLog;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
 use crate::log::interface::{AnyLog, Log};
+use crate::log::ledger::Goals;
 use crate::log::medium::LogMedium;
 use crate::log::partial_snapshot::{self, PartialSnapshot};
 use crate::log::promise::{CopyId, PromiseCopy, SyncedEnd, copy_name};
@@ -95,15 +95,21 @@ enum Phase {
     Stopped,
 }
 
-/// Whether the log has room for new commands.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum SpaceLevel {
-    Enough,
-    Low,
+/// The store's account of its [disk budget](crate::budget).
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct SpaceReport {
+    /// The room that the store has secured.
+    pub room: u64,
+    /// Whether more is wanted, and the disk or the configured budget has no more.
+    pub is_final: bool,
+    /// Whether the log waits for a compaction.
+    pub is_waiting: bool,
+    /// Whether the log or a snapshot waits for space that no compaction can free.
+    pub is_stuck: bool,
 }
 
-/// The part of the replica's state that decides which files can be removed.
-#[derive(Clone, Copy, Debug)]
+/// The part of the replica's state that decides how much room to secure, and which files can be removed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Compaction {
     /// The first slot that is not applied.
     pub applied_below: Slot,
@@ -111,13 +117,10 @@ pub(crate) struct Compaction {
     pub is_running: bool,
     /// Whether the replica can take a snapshot on request. It cannot during a repair.
     pub is_possible: bool,
-    /// Whether the store has reported [`StoreEvent::Exhausted`].
-    pub is_exhausted: bool,
-    /// Whether it has done so at any time since space became low. The log then continues
-    /// between the attempts to save a snapshot.
-    pub needs_deletions: bool,
-    /// The bytes of uncommitted values for which the store should hold disk space.
-    pub room_bytes: u64,
+    /// The length of a snapshot of the applied state.
+    pub state_bytes: u64,
+    /// The room that the store should secure.
+    pub wanted_room: u64,
 }
 
 /// An event that the store reports to the node.
@@ -135,8 +138,6 @@ pub(crate) enum StoreEvent {
     /// A file is corrupt. The replica must take a snapshot of at least the slots below this one,
     /// which makes the file unnecessary.
     Corruption(Slot),
-    /// Much of the log is obsolete. The replica must rewrite its open slots and take a snapshot.
-    RewriteDue,
     /// An earlier boot had received these bytes of a snapshot from a peer, and all before them.
     PartialSnapshot(SnapshotChunk),
     /// These chunks have been read for these peers.
@@ -147,17 +148,10 @@ pub(crate) enum StoreEvent {
         snapshot: Option<SnapshotId>,
         records: Vec<Record>,
     },
-    /// The disk has run out of space, or has enough again.
-    Space(SpaceLevel),
-    /// Whether the disk stays full although nothing is left to compact.
-    Exhausted(bool),
-    /// The store holds [`Compaction::room_bytes`] of this size, until space becomes low.
-    Room(u64),
-    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written.
+    /// The disk budget has changed.
+    Space(SpaceReport),
+    /// The replica must take a snapshot to free disk space, in place of one that does not fit.
     Compact,
-    /// Disk space is low. The node must pass the size of the replica's open slots to
-    /// [`Store::on_open_bytes`].
-    MeasureOpenSlots,
     /// The node must halt.
     Halt(Halt),
 }
@@ -323,7 +317,10 @@ impl Store {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
-        disk.on_disk(now.mono, op, &result);
+        self.on_change();
+        if !disk.on_disk(now.mono, op, &result) {
+            return None;
+        }
         match &mut self.phase {
             Phase::Reading(recovery) => {
                 let mut result =
@@ -441,32 +438,32 @@ impl Store {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        let event = (open.finish_repair())
-            .or_else(|| open.exhaustion.poll(&mut open.snapshots, compaction))
-            .or_else(|| open.log.poll(&mut open.snapshots, compaction, disk, probe));
-        if let Some(StoreEvent::Space(SpaceLevel::Enough)) = event {
-            open.exhaustion.on_progress();
+        if open.space.polled == Some(compaction) {
+            return None;
         }
+        let event = (open.finish_repair())
+            .or_else(|| open.manage_space(compaction, disk, probe))
+            .or_else(|| open.log.poll(disk, probe)?.for_node());
+        open.space.polled = event.is_none().then_some(compaction);
         event
     }
 
-    /// Receives the size of the replica's open slots, in answer to [`StoreEvent::MeasureOpenSlots`].
-    pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
+    /// Makes the next [`poll`](Self::poll) look at the store again.
+    #[inline]
+    const fn on_change(&mut self) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.log.on_open_bytes(bytes, &open.snapshots);
+            open.space.polled = None;
         }
     }
 
     /// Runs the retries and scrub reads that are due.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
+        self.on_change();
         disk.on_deadline(now.mono);
         match &mut self.phase {
             Phase::Reading(recovery) => recovery.on_deadline(now, disk),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
                 open.log.on_deadline(now, disk, probe);
-                if open.exhaustion.is_exhausted() {
-                    open.snapshots.wait_for_room(now);
-                }
                 open.snapshots.on_deadline(now);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
@@ -529,13 +526,7 @@ impl Store {
     ) {
         if let Phase::Ready(open) = &mut self.phase {
             open.log.append(records, disk, probe);
-        }
-    }
-
-    /// Notes that the next records supersede earlier ones. Ignored until recovery has finished.
-    pub(crate) fn begin_rewrite(&mut self, rewritten: LogRewrite) {
-        if let Phase::Ready(open) = &mut self.phase {
-            open.log.begin_rewrite(rewritten);
+            open.space.polled = None;
         }
     }
 
@@ -658,6 +649,11 @@ impl Store {
             lease: copy.lease.max(self.lease),
             ..copy
         };
+        // The size of the state is not known yet, so the first segment is as small as possible.
+        disk.set_goals(Goals {
+            reserved_bytes: u64::MAX,
+            ..Goals::default()
+        });
         let log = match found.ring.take() {
             Some(mut ring) => {
                 ring.state.offer_salt(self.salt);
@@ -684,7 +680,7 @@ impl Store {
                 snapshot_reader: SnapshotReader::new(config.message_bytes),
                 partial_snapshot: PartialSnapshot::new(identity, found.number),
                 scrubber: Scrubber::new(config.scrub_interval, config.scrub_bytes),
-                exhaustion: exhaustion::Exhaustion::default(),
+                space: space::Space::default(),
                 unreported_corrupt: Vec::new(),
                 corrupt_files: found.corrupt_files,
                 repair: lost.map(|_| Repair::Provisional { reread }),
@@ -744,11 +740,11 @@ impl Store {
     }
 }
 
-mod exhaustion;
 mod injected;
 mod open;
 mod repair;
 mod snapshots;
+mod space;
 
 #[cfg(test)]
 mod tests {
@@ -810,33 +806,6 @@ mod tests {
             let identity = Identity::of(&Config::new(ClusterId(1), NodeId(0), 3));
             open.snapshots = SnapshotFiles::open(identity, 8, &[filed]);
             open.corrupt_files.extend(open.snapshots.files());
-        });
-    }
-
-    #[test]
-    fn full_disk_removes_the_partly_received_snapshot() {
-        check_after(|open| {
-            let of = SnapshotId {
-                below: Slot(9),
-                length: 100,
-                sum: 0,
-            };
-            let (at, bytes) = (0, [1; 10].into());
-            let (mut ops, mut out) = (DiskState::default(), Outputs::new());
-            let mut disk = Disk::new(&mut ops, &mut out);
-            open.partial_snapshot
-                .append(&SnapshotChunk { of, at, bytes }, &mut disk);
-            assert!(open.partial_snapshot.file().is_some());
-            let (now, result) = (Now::default(), Err(DiskError::NoSpace));
-            open.on_disk(
-                now,
-                OpId(99),
-                &result,
-                &mut None,
-                &mut disk,
-                &mut FullProbe::default(),
-            );
-            assert_eq!(open.partial_snapshot.file(), None);
         });
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of the whole store on a fake disk.
 
 mod both_logs;
+mod budget;
 mod bugs;
 mod corruption;
 mod durability;

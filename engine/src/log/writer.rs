@@ -14,15 +14,14 @@ use synod_assert::{Limit, limit};
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
 use self::prepare::{Replacement, SegmentPreparation};
-use self::space::SegmentSize;
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
-use crate::effects::LogRewrite;
 use crate::ids::{Lsn, Slot};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress};
 use crate::log::identity::Identity;
+use crate::log::open_records::OpenRecords;
 use crate::log::promise::SyncedEnd;
 use crate::log::replay::SegmentSummary;
 use crate::log::sector::{self, MAX_GROUP_SECTORS};
@@ -34,7 +33,7 @@ use crate::safety_contract;
 use crate::time::{Mono, Now};
 
 /// A group takes no further record once it has this many bytes, because one step encodes it.
-/// It still fills its first block: the space that a node reserves does not allow for a block per record.
+/// It still fills its first block: a block per record would make a compaction due after a few records.
 const GROUP_TARGET_BYTES: Limit<usize> = limit!("write-group-bytes", 4 << 20, 1..=2048);
 
 /// The writer's initial state, from recovery.
@@ -56,15 +55,14 @@ pub(crate) struct WriterStart {
     pub segments: Vec<SegmentSummary>,
     /// Whether this is the new log of a repair, which is valid only once a snapshot refers to it.
     pub is_provisional: bool,
-    /// Whether the first segment is small. Later ones then double in size up to `sectors`.
-    pub begins_small: bool,
 }
 
 /// Writes records to the log and prepares its segments.
 #[derive(Clone, Debug)]
 pub(crate) struct LogWriter {
     identity: Identity,
-    /// The configured segment length in sectors. A segment is longer if a record needs it.
+    /// The configured segment length in sectors. A segment is longer if a record needs it, and shorter if the
+    /// disk budget requires.
     sectors: u32,
     alignment: GroupAlignment,
     /// The number of the next segment.
@@ -91,16 +89,17 @@ pub(crate) struct LogWriter {
     /// Whether a segment got its first synced group in a way that `Self::first_unreported_group` does not show, and
     /// [`Self::take_new_synced_segment`] has yet to report it.
     has_unreported_segment: bool,
-    /// Whether boots and I/O errors have started so many segments that a snapshot is due. The store
-    /// clears the flag when it requests the snapshot.
-    pub(crate) has_too_many_segments: bool,
-    /// The rewrite of open slots in progress, and the first segment that may hold its records.
-    rewritten: Option<(LogRewrite, u64)>,
+    /// Whether boots and I/O errors have started so many segments that a snapshot is due.
+    has_too_many_segments: bool,
+    /// The space of the accepts that a higher ballot has superseded since the last snapshot.
+    superseded_bytes: u64,
+    pub(super) open: OpenRecords,
+    /// While the open records are being copied, the first segment that may hold a copy.
+    copies_from: Option<u64>,
     /// The disk space that the groups of this boot have taken, in bytes.
     logged_bytes: u64,
-    segment_size: SegmentSize,
-    /// Whether writing is suspended because a snapshot needs the remaining disk space.
-    is_paused: bool,
+    /// Set while the next group or segment waits for this much [allowance](Disk::allowance).
+    blocked_bytes: Option<u64>,
     queue: VecDeque<Record>,
     /// The last record that was taken from the queue.
     last_dequeued: Lsn,
@@ -157,8 +156,13 @@ pub(crate) enum WriterEvent {
 
 impl LogWriter {
     /// Starts to prepare this boot's first segment, which cuts the log at the watermark and holds a
-    /// copy of the valid group above it.
-    pub(crate) fn open<P: Probe>(start: WriterStart, disk: &mut Disk<'_>, probe: &mut P) -> Self {
+    /// copy of the valid group above it. `records` are those of the existing segments.
+    pub(crate) fn open<P: Probe>(
+        start: WriterStart,
+        records: &[Record],
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> Self {
         let rescue = Replacement::new(start.cut, start.tail_payload, None);
         let mut writer = Self {
             identity: start.identity,
@@ -181,19 +185,18 @@ impl LogWriter {
             first_unreported_group: u64::MAX,
             has_unreported_segment: false,
             has_too_many_segments: false,
-            rewritten: None,
+            superseded_bytes: 0,
+            open: OpenRecords::default(),
+            copies_from: None,
             logged_bytes: 0,
-            segment_size: SegmentSize::UpTo(start.sectors),
-            is_paused: false,
+            blocked_bytes: None,
             queue: VecDeque::new(),
             last_dequeued: Lsn(0),
             in_flight: None,
             payload: Vec::new(),
             buffer: Vec::new(),
         };
-        if start.begins_small {
-            writer.let_segments_grow();
-        }
+        writer.find_open_records(records);
         writer.prepare_segment(disk, probe);
         writer
     }
@@ -228,27 +231,6 @@ impl LogWriter {
         self.queue.push_back(record);
     }
 
-    /// Notes that the next records supersede the records for their slots in all segments before the
-    /// current one.
-    pub(crate) fn begin_rewrite(&mut self, rewritten: LogRewrite) {
-        let current = self.segments.last().map(|extent| extent.start.segment);
-        self.rewritten = current.map(|segment| (rewritten, segment));
-    }
-
-    /// Completes a rewrite if its last record is at or below `durable`. The earlier segments are
-    /// then no longer needed for the rewritten slots.
-    pub(crate) fn finish_rewrite(&mut self, durable: Lsn) {
-        let done = self
-            .rewritten
-            .take_if(|(rewrite, _)| rewrite.last <= durable);
-        if let Some((LogRewrite { from, .. }, segment)) = done {
-            let extents = self.segments.iter_mut();
-            for extent in extents.take_while(|extent| extent.start.segment < segment) {
-                extent.end = extent.end.min(from);
-            }
-        }
-    }
-
     /// Returns where replay must start after a snapshot of the slots below `below`.
     pub(crate) fn replay_start<P: Probe>(&self, below: Slot, probe: &mut P) -> LogPosition {
         let needed = self.segments.iter().find(|extent| extent.end > below);
@@ -270,16 +252,18 @@ impl LogWriter {
         for extent in self.segments.drain(..obsolete) {
             disk.remove(log_name(extent.start.segment));
         }
+        self.superseded_bytes = 0;
     }
 
-    /// Records that `segment` holds the groups from the next one on.
-    fn push_segment(&mut self, segment: u64) {
+    /// Records that `segment`, which has `sectors`, holds the groups from the next one on.
+    fn push_segment(&mut self, segment: u64, sectors: u32) {
         let group = self.group;
         self.segments.push(SegmentSummary {
             start: LogPosition { segment, group },
             end: Slot(0),
             started_early: false,
-            record_bytes: 0,
+            records: 0,
+            bytes: u64::from(sectors) * SECTOR as u64,
         });
     }
 
@@ -288,23 +272,37 @@ impl LogWriter {
         // The previous segment's first group may have just been synced, and not be reported yet.
         self.has_unreported_segment |= self.synced >= self.first_unreported_group;
         self.active = Some(place);
-        self.push_segment(place.segment);
+        self.push_segment(place.segment, place.end);
         self.first_unreported_group = self.group;
     }
 
     /// Starts to write a group if records are queued and the writer is free.
     pub(crate) fn start_next_group<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.in_flight.is_some() || self.replacement.is_some() || self.is_paused {
+        if self.in_flight.is_some() || self.replacement.is_some() {
             return;
         }
-        // The previous segment was closed early, because of corruption or for a compaction.
+        self.blocked_bytes = None;
+        if self.copies_from.is_some() {
+            return self.start_copy(disk, probe);
+        }
+        // The previous segment was closed early, because of corruption.
         if self.active.is_none()
             && let Some(place) = self.spare.take()
         {
             self.activate(place);
         }
         if self.queue.is_empty() {
+            if self.active.is_none() {
+                self.await_segment(disk, probe);
+            }
             return;
+        }
+        // A write into a hole takes space too. A segment's first group was allowed with the segment.
+        let is_first = self
+            .active
+            .is_some_and(|it| it.sector == self.alignment.first_group_sector());
+        if disk.allowance().is_none() && !is_first && self.spare.is_none() {
+            return self.blocked_bytes = Some(0);
         }
         let Some(place) = self.next_position(disk, probe) else {
             return;
@@ -337,7 +335,10 @@ impl LogWriter {
             withheld,
         });
         self.group += 1;
-        if self.active.is_some_and(|active| self.wants_spare(active)) {
+        if self
+            .active
+            .is_some_and(|active| active.sector > active.end.min(self.sectors) / 2)
+        {
             self.prepare_spare(disk, probe);
         }
     }
@@ -362,8 +363,7 @@ impl LogWriter {
             Progress::Step(_) => None,
             Progress::Done => self.on_prepared(disk, probe),
             Progress::Failed(step) => {
-                self.keep_if_renamed(step, disk);
-                self.abandon_preparation(disk);
+                self.on_preparation_failed(step, result, disk);
                 self.backoff.start(now.mono);
                 injected::second_rescue_forgets_group(self, probe);
                 None
@@ -373,8 +373,13 @@ impl LogWriter {
 
     /// Retries the preparation of a segment if its backoff has expired.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.backoff.take_expired(now.mono) {
-            self.prepare_segment(disk, probe);
+        if !self.backoff.take_expired(now.mono) {
+            return;
+        }
+        match &mut self.preparing {
+            Some(preparing) => preparing.script.resume_at(preparing.retry_step, disk),
+            None if self.replacement.is_some() => self.prepare_segment(disk, probe),
+            None => self.start_next_group(disk, probe),
         }
     }
 
@@ -426,7 +431,7 @@ impl LogWriter {
         if let Some(too_small) = spare {
             disk.remove(too_small.file);
         }
-        self.prepare_spare(disk, probe);
+        self.await_segment(disk, probe);
         None
     }
 
@@ -434,7 +439,7 @@ impl LogWriter {
     fn fill_payload(&mut self, place: WritePosition) -> u64 {
         let capacity = place.capacity();
         let block_capacity = self.alignment.align(1) as usize * sector::PAYLOAD_BYTES;
-        let mut count = 0;
+        let (mut count, mut superseded) = (0, 0);
         self.payload.clear();
         while let Some(next) = self.queue.front() {
             let length = self.payload.len() + record::encoded_len(next);
@@ -447,8 +452,12 @@ impl LogWriter {
             if let Some(extent) = self.segments.last_mut() {
                 extent.add_record(next);
             }
+            superseded += self.open.add(next, place.segment);
             self.queue.pop_front();
             count += 1;
+        }
+        if superseded > 0 {
+            self.superseded_bytes += superseded + self.block_bytes();
         }
         count
     }
@@ -520,8 +529,8 @@ impl LogWriter {
     }
 }
 
+mod compaction;
 mod injected;
 mod invariants;
 mod prepare;
 mod scrubbing;
-mod space;

@@ -6,6 +6,7 @@ use crate::ids::{ClientAddr, NodeId, Slot};
 use crate::io::{Halt, Input, Sink};
 use crate::leadership::{Placement, Policy, PolicyError, TransferError};
 use crate::log::RedundancyLoss;
+use crate::notification::Notification;
 use crate::probe::Probe;
 use crate::status::{HaltCause, Status};
 use crate::streaming::StreamingStateMachine;
@@ -76,8 +77,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Without a target, the leader picks the healthiest voter with the highest priority. Returns
     /// the target.
     ///
-    /// The leader answers new commands with `Busy`, commits those that it has taken, and then tells
-    /// the target to campaign once it has caught up. After
+    /// The leader serves until the target has nearly caught up. It then answers new commands with `Busy`,
+    /// commits those that it has taken, and tells the target to campaign. After
     /// [`transfer_timeout`](crate::options::Options::transfer_timeout), it takes commands again.
     /// [`Notification::TransferEnded`](crate::notification::Notification::TransferEnded) gives the
     /// outcome. Repeating the call during the transfer changes nothing.
@@ -90,8 +91,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         target: Option<NodeId>,
         out: &mut impl Sink,
     ) -> Result<NodeId, TransferError> {
-        self.operate(now, out, |replica, _| {
-            replica.transfer_leadership(now, target)
+        self.operate(now, out, |replica, fx| {
+            let target = replica.transfer_leadership(now, target)?;
+            replica.hasten_successor(now.mono, fx);
+            Ok(target)
         })
         .unwrap_or(Err(TransferError::NotReady))
     }
@@ -149,6 +152,12 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     #[inline]
     pub(super) fn notify(&mut self, out: &mut impl Sink) {
         let Some(replica) = &mut self.replica else {
+            if self.is_low_on_space()
+                && out.wants_notifications()
+                && !std::mem::replace(&mut self.has_reported_low_space, true)
+            {
+                out.notify(Notification::SpaceLow);
+            }
             return;
         };
         if out.wants_notifications() {

@@ -60,7 +60,7 @@ impl PendingHalt {
         disk: &mut Disk<'_>,
     ) -> Option<Halt> {
         let is_over = match input {
-            Input::Disk { op, result } => {
+            Input::Disk { op, result } if disk.on_disk(now, op, &result) => {
                 let progress = self.script.on_disk(op, &result, disk);
                 matches!(progress, Some(Progress::Done | Progress::Failed(_)))
             }

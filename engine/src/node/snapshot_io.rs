@@ -43,10 +43,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             return;
         };
         let disk = &mut Disk::new(&mut self.ops, out);
-        if let Some(below) = replica.snapshots.announce() {
-            store.begin_snapshot(below, disk, replica.probe_mut());
+        if let Some(snapshot) = replica.snapshots.announce() {
+            store.begin_snapshot(snapshot, disk, replica.probe_mut());
         }
-        if let Some(at) = store.wanted_snapshot_offset() {
+        if let Some(at) = store.wanted_snapshot_offset(disk) {
             replica.write_snapshot_group(at, |state, last, probe| {
                 store.write_snapshot_group(state, last, disk, probe);
             });

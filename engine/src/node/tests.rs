@@ -129,7 +129,8 @@ impl<P: Probe + Clone> Host<P> {
 
     fn boot(&mut self) {
         for _ in 0..1000 {
-            if self.ready {
+            // The node takes values once it has secured its first room.
+            if self.ready && (self.running.is_empty() || self.node.repairs().is_some()) {
                 return;
             }
             self.advance();

@@ -69,10 +69,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.core.proposer.too_large(&command) {
             return fx.reply(from, id, Outcome::TooLarge);
         }
-        if self.refuses_for_space(now, &command, fx) {
-            return;
-        }
-        if self.core.is_backlog_full() || self.handover.is_running() {
+        if self.core.is_backlog_full() || self.handover.is_draining() {
             return fx.reply(from, id, Outcome::Busy);
         }
         let (executor, core) = (&mut self.executor, &mut self.core);

@@ -17,11 +17,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Counts the value that the chosen log gets next. Returns whether a snapshot is due after it.
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
         let below = self.core.chosen_log.end().next();
-        let is_due = self.snapshots.count(below, value, &self.core.config);
-        if is_due {
-            self.log.on_snapshot_due();
-        }
-        is_due
+        self.count_for_budget(value);
+        self.snapshots.count(below, value, &self.core.config)
     }
 
     /// Takes an extra snapshot now. Does nothing if the newest snapshot is up to date, another is
@@ -66,21 +63,26 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Starts a snapshot of the applied state.
     pub(super) fn start_snapshot(&mut self, fx: &mut Effects) {
-        self.snapshots.write_local(&self.executor, &mut self.core);
+        let (length, head_bytes) = (self.compaction().state_bytes, self.executor.head_bytes());
+        self.snapshots
+            .write_local(&self.executor, length, &mut self.core);
+        self.update_size(|size| size.on_checkpoint(head_bytes));
         self.continue_snapshot(fx);
     }
 
     /// Serialises about `message_bytes` more of the snapshot in progress, so that a large state
     /// does not block other work.
     pub(super) fn continue_snapshot(&mut self, fx: &mut Effects) {
-        let is_complete = self.snapshots.serialise(&self.executor, &mut self.core, fx);
-        if !is_complete || self.repair.is_running() {
+        let Some(length) = self.snapshots.serialise(&self.executor, &mut self.core, fx) else {
             return;
-        }
-        // With this record, the previous snapshot and the log can restore the same state. On a full
-        // disk a needless record could begin a segment, and so make another snapshot due.
+        };
+        self.update_size(|size| size.on_serialised(length));
+        // With this record, the previous snapshot and the log can restore the same state. A needless
+        // record could begin a segment, and so make another snapshot due.
         let applied = self.applied();
-        if !self.log.is_low_on_space() || self.log.logged_chosen() < applied {
+        if !self.repair.is_running()
+            && (self.budget.is_none() || self.log.logged_chosen() < applied)
+        {
             self.log.log_commit(applied, &mut self.core, fx);
         }
     }
@@ -94,7 +96,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.flip(Bug::InstallOlderSnapshot, below > chosen, below != chosen)
             && let Some(executor) = loaded
         {
-            self.install_snapshot(now, below, executor, fx);
+            self.install_snapshot(now, id, executor, fx);
         } else if self.log.logged_chosen() < below && self.log.has_unlogged_values() {
             self.log.log_installed(below, &mut self.core, fx);
         } else if self.log.logged_chosen() < below && !self.repair.is_running() {
@@ -114,15 +116,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.core.chosen_log.compact_below(kept_from);
     }
 
-    /// Replaces the applied state with `executor`, the state of a snapshot of the slots below
-    /// `below`, which is ahead of the commit index.
+    /// Replaces the applied state with `executor`, the state of the snapshot `id`, which is ahead of the commit index.
     pub(super) fn install_snapshot(
         &mut self,
         now: Mono,
-        below: Slot,
+        id: SnapshotId,
         executor: Executor<M>,
         fx: &mut Effects,
     ) {
+        let below = id.below;
         contract!(
             self.core.probe,
             NoInstallDuringSnapshotWrite,
@@ -142,8 +144,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             persistence.cancel();
         }
         self.executor = executor;
+        self.on_state_loaded(id);
         self.bug_installed_membership();
         self.snapshots.on_install();
+        self.pages.clear();
         let core = &mut self.core;
         core.learner.skip_to(below, &mut core.probe);
         core.chosen_log.restart(below);
@@ -191,19 +195,19 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     ) {
         let chosen = self.core.chosen_below();
         // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
-        // commit index, ends a repair (it must be the newest at that time), or has to free disk
-        // space first. If that snapshot does not fit, a later one may, thanks to deletions.
-        let takes_precedence = |awaited: Slot| {
-            let is_outdated = self.log.is_exhausted()
-                && chunk.of.below > awaited.max(self.snapshots.cancelled_below());
-            let is_needed = self.log.is_low_on_space() || awaited > chosen;
-            self.repair.is_running() || (is_needed && !is_outdated)
-        };
-        if self.snapshots.pending().is_some_and(takes_precedence) {
+        // commit index, ends a repair (it must be the newest at that time), or frees disk space.
+        let takes_precedence =
+            |awaited| awaited > chosen || self.repair.is_running() || self.is_log_waiting();
+        if self.snapshots.pending().is_some_and(takes_precedence)
+            || (chunk.of.below > chosen && !self.can_fetch(now, chunk.of.length))
+        {
             return;
         }
         let peers = self.eras.catch_up_sources(&self.core).len();
-        match self.downloads.on_chunk(from, chunk, peers, &mut self.core) {
+        match self
+            .downloads
+            .on_chunk(now, from, chunk, peers, &mut self.core)
+        {
             None => {}
             Some(ChunkAction::Ask(request)) => fx.send(from, request),
             Some(ChunkAction::SkipSource) => {
@@ -233,12 +237,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         self.core.bug_crash_mid_install(name.below, fx);
         if !self.repair.is_running() {
-            self.snapshots.write_fetched(loaded, &mut self.core);
+            self.snapshots
+                .write_fetched(loaded, name.length, &mut self.core);
             return self.continue_snapshot(fx);
         }
         let is_in_memory = self.snapshots.is_in_memory();
         let content = is_in_memory.then(|| loaded.save(&mut self.core.probe));
-        self.install_snapshot(now, name.below, loaded, fx);
+        self.install_snapshot(now, name, loaded, fx);
         self.retain_snapshot(content.as_ref().map_or(name, |it| it.id()), content);
     }
 
@@ -254,6 +259,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         at: u64,
         store: impl FnOnce(&[u8], Option<SnapshotId>, &mut P),
     ) {
+        if self.is_log_waiting() {
+            self.core.outbox.end_stall();
+        }
         let machine = self.executor.machine();
         self.snapshots
             .write_group(at, machine, &mut self.core.probe, store);
@@ -276,6 +284,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// The bytes of snapshots that wait in the replica to be written or decoded.
     pub(crate) fn buffered_snapshot_bytes(&self) -> u64 {
-        self.snapshots.buffered_bytes() + self.downloads.buffered_bytes()
+        self.snapshots.buffered_bytes()
+            + self.downloads.buffered_bytes()
+            + self.pages.buffered_bytes()
     }
 }

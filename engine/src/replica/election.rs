@@ -236,6 +236,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.core.statistics.0.elections_won += 1;
         self.followers.reset(now, &self.core);
         self.reads.restart(ballot, &self.core.probe);
+        self.start_admission(now);
         for vote in recovered {
             if vote.chosen {
                 self.learn(now, vote.slot, vote.value, fx);
@@ -338,6 +339,5 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.commands.bug_fail_on_step_down(core, fx);
         self.commands.abort_all(core);
         self.handover.on_step_down(self.ballots.highest(), core);
-        self.stop_wanting_room();
     }
 }

@@ -33,9 +33,16 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let target = target.or_else(|| self.best_successor(now));
         let target = target.ok_or(TransferError::NoSuccessor)?;
         self.check_successor(now, target)?;
-        self.handover
-            .start(now, Some(target), &mut self.lease, &mut self.core);
+        self.handover.start(now, Some(target), &mut self.core);
+        self.advance_handover(now);
         Ok(target)
+    }
+
+    /// Sends a heartbeat if a transfer waits for its target, which then learns what it lacks.
+    pub(crate) fn hasten_successor(&mut self, now: Mono, fx: &mut Effects) {
+        if !self.handover.is_draining() {
+            self.heartbeat(now, fx);
+        }
     }
 
     /// Replaces the policy. See [`Node::set_policy`](crate::node::Node::set_policy).
@@ -51,7 +58,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     fn best_successor(&self, now: Mono) -> Option<NodeId> {
-        self.profiles.best(now, &self.followers, &self.core)
+        let voters = self.core.members.current().voter_nodes();
+        self.profiles.best(now, voters, &self.followers, &self.core)
     }
 
     /// Checks that this leader can hand over to `target`.
@@ -79,10 +87,37 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !self.handover.is_running() {
             let target = self.best_successor(now);
             let target = target.filter(|target| self.check_successor(now, *target).is_ok());
-            self.handover
-                .start(now, target, &mut self.lease, &mut self.core);
+            self.handover.start(now, target, &mut self.core);
         }
         self.handover.make_final();
+        self.advance_handover(now);
+    }
+
+    #[inline]
+    pub(super) fn advance_handover(&mut self, now: Mono) {
+        if self.handover.is_running() {
+            self.handover
+                .advance(now, &self.followers, &mut self.lease, &mut self.core);
+        }
+    }
+
+    /// Names the first candidate of an era with these `voters`, if this replica leads and is not among them.
+    pub(super) fn name_successor(&mut self, now: Mono, voters: NodeSet) {
+        let is_leaving =
+            !voters.contains(self.core.config.node) && self.core.options.has_controls();
+        let Some(ballot) = self.core.leads().filter(|_| is_leaving) else {
+            return;
+        };
+        if let Some(target) = self.profiles.best(now, voters, &self.followers, &self.core) {
+            let chosen_below = self.applied();
+            self.core.send_control(
+                Destination::One(target),
+                Control::TakeOver {
+                    ballot,
+                    chosen_below,
+                },
+            );
+        }
     }
 
     /// Handles the request of the leader of `ballot` to take over. A target that lags catches up,
@@ -101,8 +136,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !is_current || !self.is_fit_to_lead(now) {
             return;
         }
+        self.handover.offered_by = Some(ballot);
         self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
-        if self.core.chosen_below() >= chosen_below {
+        if self.core.chosen_below() >= chosen_below && ballot.era() == self.core.members.era() {
             self.campaign(now, self.ballots.next(&self.core), fx);
         }
     }
@@ -110,7 +146,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Whether this replica's log, disk and state would let it serve as a leader.
     fn is_fit_to_lead(&mut self, now: Mono) -> bool {
         !self.repair.is_running()
-            && !self.log.is_low_on_space()
+            && !self.is_low_on_space()
             && !self.digests.is_disputed()
             && !self.disk_hangs(now, SLOW_DISK_TIMEOUTS)
     }
@@ -136,7 +172,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let node = node.filter(|node| self.check_successor(now, *node).is_ok());
         let (handover, core) = (&mut self.handover, &mut self.core);
         if handover.preference.is_due(now, node, &self.profiles, core) {
-            handover.start(now, node, &mut self.lease, core);
+            handover.start(now, node, core);
+            self.advance_handover(now);
         }
     }
 }

@@ -144,6 +144,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         // No read may be served and no value proposed between the change and this step.
         let was_leader = self.core.leads().is_some();
+        self.name_successor(now, membership.voter_nodes());
         self.step_down(now, fx);
         let adopted = || Event::MembershipAdopted(membership.clone());
         self.core.probe.event(adopted);
@@ -153,13 +154,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.bug_era_start(now, &old, was_leader, fx);
         self.core.elector.track(self.core.members.current().nodes());
         let voters = self.core.members.current().voter_nodes();
+        let mut is_successor = false;
         if let Some(leader) = self.core.elector.followed()
             && !voters.contains(leader.node)
         {
+            is_successor = self.handover.offered_by == Some(leader);
             self.core.elector.on_resign(leader, now);
         }
         self.ballots.raise(after.lowest_ballot());
-        self.eras.enter(was_leader, &self.core);
+        self.eras.enter(was_leader || is_successor, &self.core);
         if self.eras.is_unneeded(&self.core) {
             self.dismiss(now, fx);
         }
@@ -186,6 +189,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Forgets the greeting of a peer that has restarted, possibly with another version.
     pub(crate) fn on_peer_restart(&mut self, peer: NodeId) {
         self.greetings.forget(peer);
+        if let Some(budget) = &mut self.budget {
+            budget.peers.forget(peer);
+        }
         self.profiles.forget(peer, &mut self.core);
     }
 
@@ -195,7 +201,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     fn send_hello(&mut self, peer: NodeId, wants_reply: bool) {
-        let is_healthy = !self.repair.is_running() && !self.log.is_low_on_space();
+        let is_healthy = !self.repair.is_running() && !self.is_low_on_space();
+        self.report_room(Destination::One(peer));
         let (eras, core) = (&self.eras, &mut self.core);
         let hello = self
             .greetings
@@ -217,10 +224,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.dismiss(now, fx);
         }
         self.on_established(now, hello.established, fx);
-        // A peer greets unasked when it has booted, or has disk space again.
+        // A peer greets unasked when it has booted. One of release 0.1.4 also does when it has disk space again.
         if wants_reply && hello.is_healthy && self.core.members.peer_set().contains(from) {
             self.core.proposer.end_backoff(now);
-            self.peer_space.forget(from);
         }
         self.greetings.record(from, hello, now);
         // Within its own era, a member learns the commit index from the leader.

@@ -32,10 +32,6 @@ use notifications::Notifications;
 /// Fixed: it only lowers `Config::backlog`, which simulations vary.
 const MAX_BACKLOG_BYTES: usize = 1 << 28;
 
-/// The length, kind, slot and ballot of an accept in the log.
-/// Fixed: it is part of a stored format.
-const RECORD_HEADER_BYTES: u64 = 22;
-
 /// The counters of this boot, and the one that another thread may watch.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Counters(pub Statistics, pub Option<CommandCounter>);
@@ -72,6 +68,13 @@ pub(crate) struct Core<P> {
 }
 
 impl<P: Probe> Core<P> {
+    /// The time after which a leader gives up a transfer.
+    pub fn transfer_timeout(&self) -> Span {
+        self.options
+            .transfer_timeout
+            .unwrap_or(self.config.election_max.twice())
+    }
+
     pub fn new(
         (config, options): (Config, Options),
         recovered: &Recovered,
@@ -197,15 +200,6 @@ impl<P: Probe> Core<P> {
                     | Message::Accept { .. }
                     | Message::Heartbeat { .. }
             )
-    }
-
-    /// The bytes that log cleaning would write.
-    pub fn uncommitted_bytes(&self) -> u64 {
-        let accepts = self.acceptor.accepts_from(Slot(0));
-        let learned = self.learner.all_unreleased().map(|(_, value)| value);
-        let values = accepts.map(|(_, cast)| &cast.value).chain(learned);
-        let bytes = values.map(|value| RECORD_HEADER_BYTES + value.0.len() as u64);
-        bytes.sum()
     }
 
     pub fn halt(&mut self, halt: Halt, cause: HaltCause, fx: &mut Effects) {

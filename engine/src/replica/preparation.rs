@@ -5,10 +5,10 @@
 //! price is a window of one slot while such operations are queued.
 
 use super::Replica;
+use super::budget::Gate;
 use super::prelude::*;
-use super::storage::peer_space::Shortage;
 use crate::log::segment::VALUE_MAX;
-use crate::roles::proposer::{COMMAND_HEADER_BYTES, QueuedCommand};
+use crate::roles::proposer::QueuedCommand;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Dequeues and prepares the next batch, if it is due and all earlier slots are applied.
@@ -31,10 +31,24 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return None;
         }
         // Duplicates are not executed, and a registration may evict a session, so they get their own batch.
+        let mut gate = self.gate();
         let commands = match due.iter().take_while(|it| it.is_none()).count() {
-            0 => self.prepare(now, &Vec::from_iter(due.into_iter().map_while(|it| it)), fx),
-            others => self.core.proposer.take(others),
+            0 => self.prepare(
+                now,
+                &Vec::from_iter(due.into_iter().map_while(|it| it)),
+                &mut gate,
+                fx,
+            ),
+            others => {
+                let (proposer, machine) = (&mut self.core.proposer, self.executor.machine());
+                let fitting = proposer
+                    .commands()
+                    .take(others)
+                    .take_while(|it| gate.admits(it.bytes(), machine));
+                proposer.take(fitting.count())
+            }
         };
+        self.close_gate(gate, (!commands.is_empty()).then_some(slot));
         let (proposer, machine) = (&mut self.core.proposer, self.executor.machine());
         let has_unprepared = proposer.commands().any(|it| needs_preparation(it, machine));
         proposer.has_unprepared = has_unprepared;
@@ -47,23 +61,29 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         (!commands.is_empty()).then_some((slot, value))
     }
 
-    /// Prepares the first queued commands, whose `operations` these are. Returns those to propose.
-    fn prepare(&mut self, now: Mono, operations: &[Bytes], fx: &mut Effects) -> Vec<QueuedCommand> {
-        let shortage = self.cluster_shortage(now);
+    /// Prepares the first queued commands, whose `operations` these are. Returns those to propose. Those that
+    /// do not pass `gate` stay queued, and are prepared again.
+    fn prepare(
+        &mut self,
+        now: Mono,
+        operations: &[Bytes],
+        gate: &mut Gate,
+        fx: &mut Effects,
+    ) -> Vec<QueuedCommand> {
+        let may_grow = self.may_grow(now);
         let mut prepared = self
             .executor
             .machine_mut()
-            .prepare_batch(operations, shortage == Shortage::None);
+            .prepare_batch(operations, may_grow);
         assert!(
             (1..=operations.len()).contains(&prepared.len()),
             "the state machine has prepared {} of {} operations",
             prepared.len(),
             operations.len()
         );
-        self.keep_what_fits(now, &mut prepared, shortage);
-        if prepared.is_empty() {
-            return Vec::new();
-        }
+        let machine = self.executor.machine();
+        let fits = |it: &&Option<Bytes>| it.is_none() || gate.admits(it.as_deref(), machine);
+        prepared.truncate(prepared.iter().take_while(fits).count());
         let (mut commands, mut refused) = (Vec::new(), Vec::new());
         for (mut command, replacement) in self
             .core
@@ -80,46 +100,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 refused.push(command);
             }
         }
-        if shortage > Shortage::None && !commands.is_empty() {
-            self.on_deletion(now);
+        if !refused.is_empty() {
+            self.refuse_growth(now, refused, fx);
         }
-        let may_recover = self.peer_space.may_recover(now, self.applied());
-        let shortage = if may_recover { Shortage::Low } else { shortage };
-        self.commands
-            .refuse_for_space(refused, shortage, &mut self.core, fx);
         commands
-    }
-
-    /// Shortens `prepared` to the bytes that may be in flight. The rest stays queued, and is prepared
-    /// again. During a shortage nothing waits for room, and a batch of deletions needs none.
-    fn keep_what_fits(&mut self, now: Mono, prepared: &mut Vec<Option<Bytes>>, shortage: Shortage) {
-        let is_short = shortage > Shortage::None;
-        let deletions = if is_short {
-            self.core.config.batch_bytes as usize
-        } else {
-            0
-        };
-        let limit = self.core.proposer.max_bytes.max(deletions);
-        let ends = Vec::from_iter(prepared.iter().scan(0, |end, operation| {
-            *end += operation
-                .as_ref()
-                .map_or(0, |it| COMMAND_HEADER_BYTES + it.len());
-            Some(*end)
-        }));
-        match ends.partition_point(|end| *end <= limit) {
-            count if count == ends.len() => {}
-            0 if is_short => *prepared = vec![None],
-            0 => {
-                self.core.proposer.prepared_bytes = ends[0];
-                prepared.clear();
-            }
-            count => {
-                prepared.truncate(count);
-                if !is_short {
-                    self.want_room(now, 2 * limit as u64);
-                }
-            }
-        }
     }
 }
 

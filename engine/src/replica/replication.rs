@@ -6,14 +6,16 @@
 pub(super) mod commits;
 pub(super) mod followers;
 pub(super) mod freshness;
+pub(super) mod page_window;
 
 use super::membership::apply_change;
 use super::prelude::*;
 use super::validate::SLOT_DISTANCE;
-use super::{HUNG_DISK_TIMEOUTS, Replica};
+use super::{ANY_SNAPSHOT, HUNG_DISK_TIMEOUTS, Replica};
 use crate::codec::command::commands;
 use crate::outbox::{Ack, AfterPromise};
 use crate::roles::acceptor::AcceptDecision;
+use crate::roles::proposer::QueuedCommand;
 
 /// A round number that no heartbeat uses, so a reply with this round confirms no read.
 /// Fixed: it is not a limit.
@@ -27,29 +29,40 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         while bytes < self.core.config.step_bytes().get() {
             // A follower's commit index is one round of accepts behind.
             let last = Slot(self.core.chosen_below().0 + SLOT_DISTANCE.get() / 2);
-            let (proposer, probe) = (&mut self.core.proposer, &mut self.core.probe);
-            proposer.propose_up_to(last);
-            let (slot, value) = match proposer.next_recovered() {
+            self.core.proposer.propose_up_to(last);
+            if self.holds_recovered(now) {
+                break;
+            }
+            let batch = match self.core.proposer.next_recovered() {
                 // Catch-up may have learned the slot without phase 1 reporting it as chosen.
                 Some((slot, _)) if self.core.learner.is_chosen(slot) => continue,
-                Some(recovered) => recovered,
-                None if proposer.has_unprepared => match self.prepared_batch(now, fx) {
-                    Some(batch) => batch,
-                    None => break,
-                },
-                None => match proposer.batch(now, probe) {
-                    Some(batch) => batch,
-                    None => break,
-                },
+                Some((slot, value)) => {
+                    self.count_recovered(slot, &value);
+                    Some((slot, value))
+                }
+                None if self.core.proposer.queued() == 0 => break,
+                None if self.core.proposer.has_unprepared => self.prepared_batch(now, fx),
+                None => {
+                    let (mut gate, machine) = (self.gate(), self.executor.machine());
+                    let fits = |command: &QueuedCommand| gate.admits(command.bytes(), machine);
+                    let batch = self
+                        .core
+                        .proposer
+                        .batch_while(now, fits, &mut self.core.probe);
+                    self.close_gate(gate, batch.as_ref().map(|(slot, _)| *slot));
+                    batch
+                }
+            };
+            let Some((slot, value)) = batch else {
+                if self.core.proposer.is_held {
+                    self.has_deferred_work |= self.await_room(now, fx);
+                }
+                break;
             };
             bytes += value.0.len();
             self.propose(now, slot, value, fx);
         }
-        if self.core.config.step_bytes().is_reached_by(bytes) {
-            self.has_deferred_work = true;
-        } else if let Some(bytes) = self.core.proposer.blocked_bytes() {
-            self.await_room(now, bytes, fx);
-        }
+        self.has_deferred_work |= self.core.config.step_bytes().is_reached_by(bytes);
     }
 
     /// Proposes `value` in `slot` to all acceptors, including the leader's own.
@@ -108,7 +121,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if ballot >= self.core.promised() && self.freshness.on_accept(ballot, chosen_below) {
             self.follow(now, from, ballot, fx);
         }
-        if !self.log.saves_space(ballot, slot, chosen_below, &self.core) {
+        let mut is_declined = false;
+        if !self.has_room_for(&value) && ballot >= self.core.promised() {
+            // Applied values take less room than unapplied ones.
+            self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
+            if ballot.era() < self.core.members.era() {
+                return;
+            }
+            is_declined = slot >= self.applied()
+                && !self.makes_room_for(now, (ballot, slot), &value, chosen_below);
+        }
+        if !is_declined {
             self.process_accept(now, from, ballot, slot, value, fx);
         }
         if ballot >= self.core.promised() {
@@ -132,22 +155,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.core.bug_accept_into_truncated_slot(slot);
             return self.core.send_chosen(from, slot, fx);
         }
-        let is_logged = |it: &Core<P>| {
-            it.acceptor
-                .accepted(slot)
-                .is_some_and(|it| it.ballot == ballot)
-        };
-        if from != self.core.config.node
-            && self.lacks_room_for(now, &value)
-            && !self.log.is_in_backlog(slot)
-            && !is_logged(&self.core)
-        {
-            return;
-        }
-        let worthwhile = || self.is_worth_space(slot, &value);
+        // The leader retransmits an accept that is ignored.
+        let is_far = SLOT_DISTANCE.is_exceeded_by(slot.since(self.core.chosen_below()));
         if self.repair.is_running()
-            || (from != self.core.config.node
-                && !self.log.has_room_for(slot, worthwhile, &self.core))
+            || (from != self.core.config.node && (is_far || self.core.is_backlog_full()))
         {
             return;
         }
@@ -222,10 +233,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         self.core.assert_leader_holds_promise(ballot);
         self.commands.assert_no_request_lost(ballot, &self.core);
-        self.settle_backlog(now, fx);
-        self.renew_room(now);
+        self.repeat_reports(now, ballot.node);
         let round = self.reads.start_round(now, &mut self.core);
         self.core.proposer.on_heartbeat(round);
+        self.followers.on_heartbeat(now, round, &self.core);
         let chosen_below = self.core.chosen_below();
         let chosen_below = self.core.bug_commit_point_over_hole(chosen_below);
         fx.broadcast(Message::Heartbeat {
@@ -268,8 +279,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !hangs && (!self.repair.is_running() || chosen_below >= reported_below) {
             self.core.reply_to_leader(now, ballot, round, fx);
         }
-        // The store has yet to see the slots that the commit index lets this replica apply.
-        self.report_space(from);
+        self.repeat_reports(now, from);
         self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
         let (repair, core) = (&mut self.repair, &mut self.core);
         if repair.advance(ballot, reported_below, &mut self.ballots, core, fx) {
@@ -305,10 +315,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if is_fresh {
             self.followers
                 .on_heartbeat_reply(now, from, round, chosen_below, &self.core);
-            let patience = self.core.config.election_min;
-            self.flow.peers.on_heartbeat_reply(now, from, patience);
             self.followers
                 .send_withheld(from, self.reads.round(), &self.core, fx);
+            self.advance_handover(now);
         }
         if self.flip(Bug::AnswerOfAnyLeadership, is_current, leads.is_some()) {
             if is_fresh {
@@ -357,12 +366,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !self.core.is_newly_chosen(slot, &value, fx) {
             return;
         }
-        let accepted = self.core.acceptor.accepted(slot);
-        if accepted.is_none_or(|it| it.value != value) && self.lacks_room_for(now, &value) {
-            self.log.skip_learned(slot);
-            self.snapshots.require_replacement(slot.next());
-        } else {
-            self.log.log_learned(slot, &value, &mut self.core, fx);
+        // A repair ends with a snapshot in any case, and cannot compact its log before.
+        let is_postponed = self.is_log_waiting()
+            || (self.budget.is_some() && self.repair.is_running() && !self.snapshots.is_writing());
+        self.log
+            .log_learned((slot, &value), is_postponed, &mut self.core, fx);
+        if let Some(below) = self.log.unlogged_below() {
+            self.snapshots.require_replacement(below);
         }
         // If a higher ballot chose another value, this leader must step down. Its followers treat
         // their accepts at its ballot as chosen once its commit index passes them.
@@ -401,14 +411,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             bytes += value.0.len();
             self.core.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
-            self.on_value_applied(now, &value);
             let is_due = self.count_for_snapshot(&value);
             self.core.chosen_log.push(slot, value, &mut self.core.probe);
             self.digests
                 .on_applied(now, is_due, &self.executor, &mut self.core, fx);
-            let is_due = is_due
-                && self.core.options.policy.takes_snapshots
-                && !self.snapshots.skips_periodic(self.log.is_low_on_space());
+            let is_due = is_due && self.core.options.policy.takes_snapshots;
             self.follow_applied_era(now, fx);
             if is_due && !self.core.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);
@@ -441,7 +448,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             }
             self.take_replacement_snapshot(fx);
             self.fill_window(now, fx);
-            self.handover.advance(now, &mut self.lease, &mut self.core);
+            self.advance_handover(now);
         }
         self.activate_era(now, fx);
         self.start_repair_snapshot(fx);
@@ -499,14 +506,28 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// flight.
     pub(super) fn request_catch_up(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.core.chosen_below();
-        if from >= self.core.chosen_log.target() || self.core.learner.is_chosen(from) {
+        if from >= self.core.chosen_log.target() {
+            return self.pages.clear();
+        } else if self.core.learner.is_chosen(from) {
             return;
         }
+        let is_retry = self.core.chosen_log.source().is_some();
         let peers = self.eras.catch_up_sources(&self.core).ascending();
         let stays = self.core.bug_leader_below_truncation_stays();
         let (log, probe) = (&mut self.core.chosen_log, &mut self.core.probe);
         if !stays && let Some(source) = log.start_request(now, peers.clone(), probe) {
-            fx.send(source, self.downloads.next_request(from, peers.count()));
+            let request = match self.downloads.next_request(from, peers.count()) {
+                Message::CatchUp { from } if self.has_outgrown_disk() => Message::FetchSnapshot {
+                    below: from,
+                    at: ANY_SNAPSHOT,
+                },
+                request => request,
+            };
+            if !matches!(request, Message::CatchUp { .. })
+                || self.pages.needs_request(now, source, from, is_retry)
+            {
+                fx.send(source, request);
+            }
         }
         let target = self.core.chosen_log.target();
         contract!(
@@ -519,8 +540,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Replies with the chosen values from `slot` on, or offers a snapshot if `slot` is compacted.
-    pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
+    pub(super) fn on_catch_up(&mut self, now: Mono, from: NodeId, slot: Slot, fx: &mut Effects) {
         if slot < self.core.chosen_log.first() {
+            self.take_smaller_snapshot(now, from, slot, fx);
             if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
                 self.snapshots.send(from, None, &mut self.core, fx);
             }
@@ -535,28 +557,57 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         now: Mono,
         from: NodeId,
         first: Slot,
-        values: Vec<Value>,
+        mut values: Vec<Value>,
         chosen_below: Slot,
         fx: &mut Effects,
     ) {
         self.core.on_peer_commit_index(chosen_below, from);
-        if self.core.is_backlog_full() {
+        let page_slots = values.len() as u64;
+        let has_more = chosen_below.since(first) > page_slots;
+        let round_trip = self
+            .pages
+            .on_page(now, (from, first), &values, has_more, &mut self.core);
+        if round_trip.is_some() {
+            if first > self.core.chosen_below() && !self.core.learner.is_chosen(Slot(first.0 - 1)) {
+                return self.pages.keep_early(now, first, values, fx);
+            }
+            self.pages.extend(first, &mut values);
+        }
+        let is_logging = !self.is_log_waiting();
+        if is_logging && self.core.is_backlog_full() {
             return;
         }
         let below = self.core.chosen_below();
-        let count = values.len();
+        let (count, mut bytes) = (values.len(), 0);
         let mut slot = self.core.bug_late_catch_up_reply_shifted(first, count);
         for value in values {
+            if !self.can_learn(now, slot, &value, bytes) {
+                break;
+            }
+            bytes += value.0.len() as u64;
             self.learn(now, slot, value, fx);
             slot = slot.next();
         }
-        self.core.assert_backlog_bounded(count);
+        if is_logging {
+            self.core.assert_backlog_bounded(count);
+        }
         // An empty reply answers a prepare, so it says nothing about the request in flight.
-        let was_requested = count > 0 && self.core.chosen_log.awaits(from, first);
-        if was_requested {
-            self.core.chosen_log.measure_round_trip(now);
+        let was_requested =
+            slot > first && (round_trip.is_some() || self.core.chosen_log.awaits(from, first));
+        match round_trip {
+            Some(took) => self.core.chosen_log.on_round_trip(took),
+            // A request that timed out has gone on to another peer.
+            None if was_requested || (slot > below && self.core.chosen_log.is_retrying()) => {
+                self.core.chosen_log.measure_round_trip(now)
+            }
+            None if slot > first && slot <= below => self.core.chosen_log.on_duplicate_reply(),
+            None => {}
         }
         self.apply_chosen(now, fx);
+        if round_trip.is_some() && slot.since(first) == count as u64 {
+            let slots = (slot.max(self.core.chosen_below()), chosen_below);
+            self.pages.fill(now, slots, page_slots, fx);
+        }
         // A duplicate reply must not trigger a request, because the next request is already in
         // flight.
         let is_new = was_requested || self.core.chosen_below() > below;

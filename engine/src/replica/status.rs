@@ -44,7 +44,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 download: self.downloads.progress(),
             },
             repair: self.repair.status(),
-            is_low_on_space: self.log.is_low_on_space(),
+            is_low_on_space: self.is_low_on_space(),
             verified_index: self.digests.verified(),
             disputed_index: self.digests.disputed(),
             statistics: Statistics {
@@ -95,7 +95,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             era: self.core.members.era(),
             standing: Some(self.standing()),
             snapshot: self.snapshots.newest(),
-            is_low_on_space: self.log.is_low_on_space(),
+            is_low_on_space: self.is_low_on_space(),
             is_repairing: self.repair.is_running(),
         };
         let epoch = self.core.members.current().epoch;

@@ -1,18 +1,15 @@
-//! The replica's disk: recovery at startup, stalls, free space, log cleaning and repair.
+//! The replica's disk: recovery at startup, stalls and repair.
 
 pub(crate) mod commit_record;
 pub(super) mod log_state;
-pub(super) mod peer_space;
 pub(super) mod persistence;
 pub(super) mod repair;
 mod replay;
-pub(super) mod room;
 
 use super::compaction::snapshots::LoadedSnapshot;
 use super::injected::bug_corrupt_snapshot_means_empty;
 use super::prelude::*;
 use super::{HUNG_DISK_TIMEOUTS, Replica, SLOW_DISK_TIMEOUTS};
-use crate::log::store::{Compaction, SpaceLevel};
 use crate::record::logged_commit_index;
 use crate::recovered::Recovered;
 use crate::roles::acceptor::Acceptor;
@@ -68,7 +65,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             mut prefix,
             accepts,
             mut learned,
-        } = latest_records(records, start, hint, &mut self.log, &mut self.core);
+        } = latest_records(records, start, hint, &mut self.core);
         let accepts_end = accepts.last().map_or(Slot(0), |(slot, _)| slot.next());
         // The acceptor raises the promise to cover every accept.
         self.core.acceptor = Acceptor::recover(promised, accepts);
@@ -152,12 +149,12 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 fx.halt.get_or_insert(Halt::SnapshotForeign);
                 return;
             };
-            self.install_snapshot(now, start, executor, fx);
+            self.install_snapshot(now, snapshot.id, executor, fx);
             self.retain_snapshot(snapshot.id, snapshot.content);
         }
         let hint = logged_commit_index(&records).max(start);
         let core = &mut self.core;
-        let content = latest_records(records, start, hint, &mut self.log, core);
+        let content = latest_records(records, start, hint, core);
         for (slot, value) in content.prefix.iter().chain(content.learned.iter()) {
             if core.is_newly_chosen(slot, value, fx) {
                 core.learner.choose(slot, value.clone(), &mut core.probe);
@@ -178,14 +175,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if let Some(executor) = snapshot.loader.and_then(|it| self.load_state(it, fx)) {
             self.executor = executor;
         }
+        self.on_state_loaded(snapshot.id);
         self.core.chosen_log.restart(below);
         self.snapshots.retain(snapshot.id, snapshot.content);
         below
     }
 
     fn begin_repair(&mut self, chosen: Option<Slot>, fx: &mut Effects) {
-        let (log, core) = (&mut self.log, &mut self.core);
-        self.repair.begin(chosen, log, &self.eras, core, fx);
+        self.repair.begin(chosen, &self.eras, &mut self.core, fx);
     }
 
     /// Whether a log repair is in progress. The next durable snapshot ends it.
@@ -199,57 +196,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let (applied, core) = (self.applied(), &mut self.core);
         if self.repair.is_complete(applied, &self.eras, core) && !self.snapshots.is_writing() {
             self.start_snapshot(fx);
-        }
-    }
-
-    /// The state that decides which files can go.
-    #[inline]
-    pub(crate) const fn compaction(&self) -> Compaction {
-        Compaction {
-            applied_below: self.applied(),
-            is_running: self.snapshots.is_writing(),
-            is_possible: !self.repair.is_running(),
-            is_exhausted: self.log.is_exhausted(),
-            needs_deletions: self.log.needs_deletions(),
-            room_bytes: self.flow.own.asked_bytes,
-        }
-    }
-
-    pub(crate) const fn is_low_on_space(&self) -> bool {
-        self.log.is_low_on_space()
-    }
-
-    /// See [`StoreEvent::Exhausted`](crate::log::store::StoreEvent::Exhausted).
-    pub(crate) const fn on_exhausted(&mut self, is_exhausted: bool) {
-        self.log.set_exhausted(is_exhausted);
-    }
-
-    /// The disk has run out of space, or has enough again.
-    pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
-        self.log.on_space(now, level);
-        self.flow.own.on_space(now, level, self.room_lifetime());
-        self.update_limit(now);
-        self.snapshots.on_space_level();
-        if level == SpaceLevel::Low {
-            self.withdraw_growth(now, fx);
-            return;
-        }
-        if let Some(below) = self.log.unlogged_below() {
-            self.on_corruption(below, fx);
-        }
-        // The leader has backed off from the accepts that this replica ignored.
-        if let Some(leader) = self.core.elector.followed()
-            && self.core.leads().is_none()
-        {
-            self.greet(leader.node);
-        }
-    }
-
-    /// Rewrites the uncommitted slots and then takes a snapshot that needs no older segment. The
-    /// old segments are deleted after the second such snapshot, since two snapshots are kept.
-    pub(crate) fn clean_log(&mut self, fx: &mut Effects) {
-        if !self.repair.is_running() && self.log.clean(self.applied(), &mut self.core, fx) {
-            self.take_snapshot(fx);
         }
     }
 
@@ -311,8 +257,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             && self.executor.machine().io_error().is_none()
         {
             // The log of a repair is provisional, and that of a full disk may lack applied values.
-            let is_complete = !self.log.is_low_on_space() && !self.log.has_unlogged_values();
-            let is_usable = is_complete && !self.repair.is_running();
+            let is_usable = !self.log.has_unlogged_values() && !self.repair.is_running();
             let snapshot = self.snapshots.pending().max(self.snapshots.newest());
             if is_usable && persistence.is_due(snapshot, &self.executor) {
                 persistence.stage(&mut self.log, &self.executor, &mut self.core, fx);

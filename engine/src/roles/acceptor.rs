@@ -6,6 +6,7 @@
 mod injected;
 
 use crate::bugs::Bug;
+use crate::codec::record::OVERHEAD;
 use crate::command::Value;
 use crate::contract;
 use crate::fact::Fact;
@@ -54,6 +55,12 @@ pub struct Acceptor {
     accepts: SortedDeque<Slot, AcceptedValue>,
     /// The accepts below this slot have been dropped.
     truncated: Slot,
+    /// The size of `accepts` as log records.
+    bytes: u64,
+}
+
+fn record_bytes(value: &Value) -> u64 {
+    (OVERHEAD + value.0.len()) as u64
 }
 
 impl Acceptor {
@@ -66,6 +73,10 @@ impl Acceptor {
             .fold(promised, Ballot::max);
         Self {
             promised,
+            bytes: votes
+                .iter()
+                .map(|(_, cast)| record_bytes(&cast.value))
+                .sum(),
             accepts: votes,
             truncated: Slot(0),
         }
@@ -153,8 +164,16 @@ impl Acceptor {
             ballot,
             value: value.clone(),
         });
-        self.accepts
+        self.bytes += record_bytes(&value);
+        let old = self
+            .accepts
             .insert(slot, AcceptedValue { ballot, value, lsn });
+        self.bytes -= old.map_or(0, |old| record_bytes(&old.value));
+    }
+
+    /// The size of the accepts as log records.
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     /// The accept in `slot`.
@@ -190,7 +209,11 @@ impl Acceptor {
             self.truncated
         );
         self.truncated = slot;
-        self.accepts.remove_below(slot);
+        while self.first_accepted_slot().is_some_and(|first| first < slot)
+            && let Some((_, cast)) = self.accepts.pop_first()
+        {
+            self.bytes -= record_bytes(&cast.value);
+        }
     }
 
     fn raise<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) {

@@ -1,13 +1,13 @@
 //! The chosen log: stores committed values for lagging peers, and tracks this replica's own
 //! catch-up.
 //!
-//! At most a single catch-up request is in flight. After a timeout it goes to the next peer, so an
+//! Only the catch-up request for the next slot has a timer. After a timeout it goes to the next peer, so an
 //! unresponsive source does not block progress. Only the source of a snapshot gets a second request
 //! first, or each lost chunk would cost a timeout for every peer that is down.
 //!
 //! Every retry is answered in full, so the timeout persists across requests. It grows while replies
 //! are late, until a request that was not retried gives a new round-trip time (Karn and Partridge,
-//! SIGCOMM '87).
+//! SIGCOMM '87), or a duplicate reply shows that the first request was answered.
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -23,6 +23,7 @@ struct CatchUpRequest {
     source: NodeId,
     /// The first requested slot.
     from: Slot,
+    /// When the first of the consecutive requests was sent.
     asked_at: Mono,
     again_at: Mono,
     /// The number of consecutive timeouts.
@@ -52,6 +53,8 @@ pub struct ChosenLog {
     timeout: Span,
     /// The minimum and maximum of `patience`.
     timeout_range: (Span, Span),
+    /// The time from the first request to the latest reply, if that request was repeated.
+    ambiguous_round_trip: Option<Span>,
 }
 
 impl ChosenLog {
@@ -63,6 +66,7 @@ impl ChosenLog {
             chosen: SlotVec::starting_at(Slot(0)),
             missing: None,
             timeout: least,
+            ambiguous_round_trip: None,
             timeout_range: (least, least.backed_off(u32::MAX).max(slowest)),
         }
     }
@@ -106,8 +110,41 @@ impl ChosenLog {
     /// Adapts the timeout to the round-trip time of the request just answered, unless it was a
     /// retry.
     pub fn measure_round_trip(&mut self, now: Mono) {
-        if let Some(once) = self.fetch().filter(|fetch| fetch.failures == 0) {
-            self.set_timeout_to_twice(now - once.asked_at);
+        let Some(fetch) = self.fetch() else {
+            return;
+        };
+        self.ambiguous_round_trip = (fetch.failures > 0).then(|| now - fetch.asked_at);
+        if fetch.failures == 0 {
+            self.set_timeout_to_twice(now - fetch.asked_at);
+        }
+    }
+
+    /// Whether the request in flight follows a timeout.
+    pub(crate) fn is_retrying(&self) -> bool {
+        self.fetch().is_some_and(|fetch| fetch.failures > 0)
+    }
+
+    /// Sets the timeout, also of the request in flight, from the round-trip time of a pipelined request.
+    pub(crate) fn on_round_trip(&mut self, took: Span) {
+        self.set_timeout_to_twice(took);
+        self.extend_timer();
+    }
+
+    /// Notes a second reply to a request. If that was repeated, then nothing was lost, and the timeout is too short.
+    pub(crate) fn on_duplicate_reply(&mut self) {
+        if let Some(took) = self
+            .ambiguous_round_trip
+            .take()
+            .filter(|it| it.twice() > self.timeout)
+        {
+            self.on_round_trip(took);
+        }
+    }
+
+    fn extend_timer(&mut self) {
+        let fetch = self.missing.as_mut().and_then(|it| it.fetch.as_mut());
+        if let Some(fetch) = fetch.filter(|it| it.failures == 0) {
+            fetch.again_at = fetch.again_at.max(fetch.asked_at + self.timeout);
         }
     }
 
@@ -142,6 +179,16 @@ impl ChosenLog {
             fetch.again_at = now;
             fetch.failures = 0;
             fetch.follows_chunk = false;
+        }
+    }
+
+    /// Lets the source be asked again at once, because this replica could not use its reply.
+    pub(crate) const fn ask_again(&mut self, now: Mono) {
+        if let Some(CatchUpState {
+            fetch: Some(fetch), ..
+        }) = &mut self.missing
+        {
+            (fetch.again_at, fetch.failures, fetch.follows_chunk) = (now, 0, true);
         }
     }
 
@@ -241,7 +288,10 @@ impl ChosenLog {
         let fetch = Some(CatchUpRequest {
             source,
             from,
-            asked_at: now,
+            asked_at: missing
+                .fetch
+                .filter(|it| it.from == from)
+                .map_or(now, |it| it.asked_at),
             again_at: now + self.timeout,
             failures,
             follows_chunk: false,

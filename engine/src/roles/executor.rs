@@ -41,12 +41,17 @@ use injected::{
     bug_unknown_session_is_gone,
 };
 use lru::SessionLru;
+use snapshot_format::{MIN_REPLY_BYTES, MIN_SESSION_BYTES, REGISTRATION_BYTES};
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.
 pub(crate) const MAX_CACHED_REPLIES: Limit<usize> = limit!("session-replies", 256, 2..=16);
 /// The same limit in bytes of cached results. The last result may exceed it.
 const MAX_CACHED_BYTES: Limit<usize> = limit!("session-reply-bytes", 1 << 24, 16..=4096);
+
+/// The most that a command adds to the sessions in a snapshot, apart from its result.
+/// Fixed: it follows from the format of a snapshot.
+pub(crate) const SESSION_GROWTH_BYTES: u64 = (MIN_SESSION_BYTES + REGISTRATION_BYTES) as u64;
 
 /// Replaces the digest `before` with `after` in a sum of digests.
 const fn replace_digest(sum: &mut u64, before: u64, after: u64) {
@@ -145,6 +150,13 @@ impl Session {
         kept.sum()
     }
 
+    /// The length of the session in a snapshot.
+    fn saved_bytes(&self) -> u64 {
+        let registration = self.registration.map_or(0, |_| REGISTRATION_BYTES);
+        (MIN_SESSION_BYTES + registration + self.replies.len() * MIN_REPLY_BYTES + self.bytes)
+            as u64
+    }
+
     fn digest(&self, id: SessionId) -> u64 {
         let word = id.0 ^ self.last_used.0.rotate_left(32) ^ self.answered_below.0.rotate_left(48);
         let waits = u64::from(self.registration.is_some()) << 32;
@@ -180,6 +192,8 @@ pub struct Executor<M> {
     sessions_max: usize,
     /// The wrapping sum of the sessions' digests.
     session_digest_sum: u64,
+    /// The length of the sessions in a snapshot.
+    session_bytes: u64,
     applied_below: Slot,
     scratch: Vec<u8>,
     last: LastResult,
@@ -200,6 +214,17 @@ impl<M> Executor<M> {
 }
 
 impl<M: StreamingStateMachine> Executor<M> {
+    /// Returns the length of the cached results that a command of `session` with `answered_below` drops.
+    pub(crate) fn acknowledged_bytes(&self, session: SessionId, answered_below: Sequence) -> u64 {
+        let replies = self
+            .sessions
+            .get(&session)
+            .into_iter()
+            .flat_map(|it| it.replies.iter());
+        let dropped = replies.take_while(|(sequence, _)| *sequence < answered_below);
+        dropped.map(|(_, reply)| reply.result.len() as u64).sum()
+    }
+
     /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     #[must_use]
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
@@ -211,6 +236,7 @@ impl<M: StreamingStateMachine> Executor<M> {
             unused: BTreeMap::new(),
             sessions_max,
             session_digest_sum: 0,
+            session_bytes: 0,
             applied_below: Slot(0),
             scratch: Vec::new(),
             last: LastResult::default(),
@@ -465,6 +491,7 @@ impl<M: StreamingStateMachine> Executor<M> {
             bytes: 0,
         };
         self.session_digest_sum = self.session_digest_sum.wrapping_add(fresh.digest(id));
+        self.session_bytes += fresh.saved_bytes();
         let old = self.sessions.insert(id, fresh);
         self.touch(place.slot, id);
         let (open, most) = (self.sessions.len(), self.sessions_max);
@@ -494,6 +521,7 @@ impl<M: StreamingStateMachine> Executor<M> {
             self.session_digest_sum = self
                 .session_digest_sum
                 .wrapping_sub(removed.digest(session));
+            self.session_bytes -= removed.saved_bytes();
             removed
                 .registration
                 .and_then(|asked| self.unused.remove(&asked));
@@ -516,7 +544,7 @@ impl<M: StreamingStateMachine> Executor<M> {
         let Some(open) = self.sessions.get_mut(&session) else {
             return self.bug_evicted_session_reopened(place, request, CommandOutcome::Gone, probe);
         };
-        let before = open.digest(session);
+        let (before, bytes_before) = (open.digest(session), open.saved_bytes());
         if let Some(asked) = open.registration.take() {
             self.unused.remove(&asked);
         }
@@ -584,6 +612,7 @@ impl<M: StreamingStateMachine> Executor<M> {
             open.count_bytes()
         );
         replace_digest(&mut self.session_digest_sum, before, open.digest(session));
+        self.session_bytes = self.session_bytes + open.saved_bytes() - bytes_before;
         if last < place.slot {
             self.touch(place.slot, session);
         }

@@ -55,12 +55,10 @@ pub struct Proposer {
     alone: Vec<(ClientAddr, RequestId)>,
     /// Whether the state machine must prepare a queued command. A batch then waits for all earlier slots.
     pub(crate) has_unprepared: bool,
-    /// The most bytes of values in flight, apart from those recovered in phase 1.
-    pub(crate) max_bytes: usize,
+    /// Whether the first queued command waits for room in the disk budget.
+    pub(crate) is_held: bool,
     /// Whether the next proposal must wait for the commit index, because peers would reject its slot.
     is_too_far_ahead: bool,
-    /// The size of the first queued command once it is prepared, or 0 if that is not known.
-    pub(crate) prepared_bytes: usize,
     /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
@@ -89,9 +87,8 @@ impl Proposer {
             queued_bytes: 0,
             alone: Vec::new(),
             has_unprepared: false,
-            max_bytes: usize::MAX,
+            is_held: false,
             is_too_far_ahead: false,
-            prepared_bytes: 0,
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
         }
@@ -109,7 +106,7 @@ impl Proposer {
         self.bug_window_slot_leak(probe);
         self.phase = Phase::Idle;
         let unproposed: Vec<_> = self.queue.drain(..).collect();
-        (self.queued_bytes, self.prepared_bytes, self.has_unprepared) = (0, 0, false);
+        (self.queued_bytes, self.is_held, self.has_unprepared) = (0, false, false);
         self.bug_refused_command_stays_queued(&unproposed, probe);
         unproposed
     }
@@ -128,7 +125,7 @@ impl Proposer {
             Phase::Recovering(recovery) => Some(recovery.deadline()),
             Phase::Leading(lead) => {
                 let resend = (!lead.in_flight.is_empty()).then_some(lead.resend_at);
-                let room = self.has_free_slot() && self.blocked_bytes().is_none();
+                let room = self.has_free_slot() && !self.is_held;
                 let room = room && (!self.has_unprepared || lead.in_flight.is_empty());
                 let batch = self
                     .queue

@@ -116,7 +116,6 @@ impl Recovery {
             corrupt_files: ruins,
             promise_files: self.promises,
             part: self.part,
-            reserve: self.reserve,
             number: self.number,
         }
     }
@@ -242,7 +241,6 @@ impl Recovery {
             lost_is_chosen: false,
             reread: None,
             part: self.part,
-            reserve: self.reserve,
             number: self.number,
         })
     }

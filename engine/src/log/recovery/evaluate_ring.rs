@@ -126,6 +126,7 @@ impl Recovery {
         let ring = RecoveredRing {
             state,
             needed_from: needed_from(snapshots.iter().map(|file| file.base)).group,
+            full_capacity: head.header.capacity.max(newest.header.capacity),
             is_usable,
             old_files,
             next_number: self.number,
@@ -152,6 +153,9 @@ impl Recovery {
         head: Option<RingHead>,
         probe: &mut impl Probe,
     ) -> RecoveredFiles {
+        let full_capacity = head
+            .map_or(0, |it| it.header.capacity)
+            .max(newest.header.capacity);
         let head = head.filter(|_| self.corrupt_snapshots.is_empty());
         let image = self.ring_image(source);
         let salvaged = head.and_then(|head| image.salvage(&head, self.replay_position(), probe));
@@ -160,6 +164,7 @@ impl Recovery {
         let ring = RecoveredRing {
             state: RingState::for_repair(newest.header, source, positions.max().unwrap_or(0)),
             needed_from: 0,
+            full_capacity,
             is_usable: false,
             old_files: provisional.map(file_name).into_iter().collect(),
             next_number: self.number,
@@ -209,7 +214,6 @@ impl Recovery {
             lost_is_chosen: false,
             reread: None,
             part: self.part,
-            reserve: None,
             number: self.number,
         }
     }

@@ -10,7 +10,6 @@ use super::layout::{
     HEADER_BYTES, OVERHEAD_BYTES, RingHeader, SWITCH_OFFSET, Switch, file_name, file_ranges,
     header_offsets, indices, put_batch,
 };
-use crate::effects::LogRewrite;
 use crate::ids::Slot;
 use crate::log::medium::RingSize;
 use crate::log::promise::PromiseCopy;
@@ -45,6 +44,8 @@ pub(crate) struct RecoveredRing {
     pub state: RingState,
     /// The position before which no snapshot needs the log.
     pub needed_from: u64,
+    /// The largest capacity of the rings that the boot found.
+    pub full_capacity: u64,
     /// Whether the file is intact and holds `state`. If not, the boot writes a new file.
     pub is_usable: bool,
     /// The files to remove once a new file is durable.
@@ -117,7 +118,7 @@ impl RingState {
     }
 
     /// Returns the batches that end after `position`.
-    fn batches_from(&self, position: u64) -> impl Iterator<Item = &Batch> {
+    pub(super) fn batches_from(&self, position: u64) -> impl Iterator<Item = &Batch> {
         let before = |batch: &Batch| batch.positions.end <= position;
         self.batches.range(self.batches.partition_point(before)..)
     }
@@ -139,11 +140,11 @@ impl RingState {
             .map_or(self.end, |it| it.positions.start)
     }
 
-    /// Notes that a rewrite, whose records are at or after `position`, is durable.
-    pub(super) fn finish_rewrite(&mut self, rewrite: LogRewrite, position: u64) {
+    /// Notes that the batches before `position` are needed only for the slots below `below`.
+    pub(super) fn release_before(&mut self, position: u64, below: Slot) {
         let earlier = self.batches.iter_mut();
         for batch in earlier.take_while(|batch| batch.positions.end <= position) {
-            batch.needed_below = batch.needed_below.min(rewrite.from);
+            batch.needed_below = batch.needed_below.min(below);
         }
     }
 
@@ -151,10 +152,7 @@ impl RingState {
     /// start before it. The records alone do not show that, because a boot cannot see which of them
     /// were rewritten.
     pub(crate) fn start_replay_at(&mut self, position: u64) {
-        let earlier = self.batches.iter_mut();
-        for batch in earlier.take_while(|batch| batch.positions.end <= position) {
-            batch.needed_below = Slot(0);
-        }
+        self.release_before(position, Slot(0));
     }
 
     /// Moves the tail to `position`, which must be the start of a batch or the end.

@@ -3,6 +3,7 @@
 //! One commit runs at a time. The records and header changes that arrive meanwhile form the next.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use synod_assert::{Limit, limit};
 use synod_port::files::{DiskError, FileName, OpId};
@@ -10,18 +11,17 @@ use synod_port::memory::{MemoryOp, fence};
 
 use super::injected;
 use super::layout::{
-    MAX_CAPACITY, RingHeader, SWITCH_OFFSET, Switch, batch_bytes, file_name, file_ranges,
-    header_offsets, indices,
+    RingHeader, SWITCH_OFFSET, Switch, batch_bytes, file_name, file_ranges, header_offsets, indices,
 };
 use super::relocation::{Relocation, RelocationStatus};
 use super::state::{RecoveredRing, RingState};
 use crate::bugs::Bug;
 use crate::codec::record::encoded_len;
-use crate::effects::LogRewrite;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::interface::LogEvent;
+use crate::log::open_records::OpenRecords;
 use crate::log::promise::PromiseCopy;
 use crate::probe::Probe;
 use crate::record::Record;
@@ -30,9 +30,6 @@ use crate::{contract, safety_contract};
 
 /// The bytes of records after which a batch takes no more.
 const BATCH_RECORD_BYTES: Limit<u64> = limit!("ring-batch-bytes", 16 << 20, 1..=2048);
-/// Every capacity is a multiple of this.
-/// Fixed: it is part of a stored format.
-const CAPACITY_UNIT: u64 = 4 << 10;
 
 /// The state that one switch makes durable.
 #[derive(Clone, Copy, Debug)]
@@ -76,8 +73,8 @@ pub(super) struct RingWriter {
     has_new_header: bool,
     /// Whether the file must be replaced before the next commit.
     must_relocate: bool,
-    /// Whether the running relocation only enlarges the ring, so that the old file stays usable.
-    is_growing: bool,
+    /// The capacity to which a ring returns that had to be replaced by a smaller one.
+    full_capacity: u64,
     durable: Commit,
     /// The promise and the last record that were reported as durable. `None` until the log is open.
     reported: Option<(Ballot, Lsn)>,
@@ -93,8 +90,11 @@ pub(super) struct RingWriter {
     queued_bytes: u64,
     /// The last record that was taken from the queue.
     last_dequeued: Lsn,
-    /// The rewrite of open slots in progress, and the first position that may hold its records.
-    rewrite: Option<(LogRewrite, u64)>,
+    pub(super) open: OpenRecords,
+    /// While the open records are being copied, the first position that may hold a copy.
+    copies_from: Option<u64>,
+    /// The bytes that the batches of this boot have taken.
+    logged_bytes: u64,
 }
 
 impl RingWriter {
@@ -110,7 +110,7 @@ impl RingWriter {
             file: state.file(),
             has_new_header: false,
             must_relocate: !found.is_usable,
-            is_growing: false,
+            full_capacity: found.full_capacity,
             durable: Commit {
                 header: state.header,
                 end: state.end,
@@ -126,8 +126,11 @@ impl RingWriter {
             queue: VecDeque::new(),
             queued_bytes: 0,
             last_dequeued: Lsn(0),
-            rewrite: None,
+            open: OpenRecords::default(),
+            copies_from: None,
+            logged_bytes: 0,
         };
+        writer.find_open_records();
         writer.edit_header().promise = promise;
         writer.trim(found.needed_from);
         if probe.flip(Bug::PmemBootTrustsUnfencedSwitch, found.is_usable, false) {
@@ -163,14 +166,6 @@ impl RingWriter {
     pub(super) fn enqueue(&mut self, record: Record) {
         self.queued_bytes += encoded_len(&record) as u64;
         self.queue.push_back(record);
-    }
-
-    pub(super) const fn begin_rewrite(&mut self, rewritten: LogRewrite) {
-        self.rewrite = Some((rewritten, self.state.end));
-    }
-
-    pub(super) const fn is_rewriting(&self) -> bool {
-        self.rewrite.is_some()
     }
 
     /// Makes a promise durable. Returns the durable promise if it is already that high.
@@ -213,53 +208,6 @@ impl RingWriter {
         self.state.end - self.state.header.tail + self.queued_bytes
     }
 
-    /// Whether the first queued record can be written only after a [`trim`](Self::trim).
-    pub(super) fn is_blocked(&self) -> bool {
-        !self.queue.is_empty()
-            && self.is_between_commits()
-            && !self.has_new_header
-            && self.fitting_records().0 == 0
-    }
-
-    pub(super) const fn durable_capacity(&self) -> u64 {
-        self.durable.header.capacity
-    }
-
-    /// Whether the writer is free, and no growth has failed recently.
-    pub(super) const fn can_grow(&self) -> bool {
-        self.is_between_commits() && !self.must_relocate && self.backoff.until().is_none()
-    }
-
-    /// Doubles the capacity with the next relocation, until it has `min_bytes` and the queued records fit.
-    pub(super) fn grow(&mut self, min_bytes: u64) {
-        let needed = batch_bytes(self.used_bytes()).max(min_bytes);
-        let capacity = &mut self.state.header.capacity;
-        self.is_growing = *capacity < MAX_CAPACITY;
-        self.must_relocate = self.is_growing;
-        let factor = needed.div_ceil(*capacity).next_power_of_two().max(2);
-        *capacity = (*capacity * factor).min(MAX_CAPACITY);
-    }
-
-    /// Returns to the old file, in which commits and snapshots may still make room.
-    const fn cancel_growth(&mut self) {
-        let old = self.durable.header;
-        let header = self.edit_header();
-        (header.number, header.sequence, header.capacity) =
-            (old.number, old.sequence, old.capacity);
-    }
-
-    /// Lets every other attempt of a necessary relocation use half the capacity, if the log fits. A ring that has
-    /// grown may leave no space for an equal one, but it has once shared the disk with a smaller one.
-    fn alternate_capacity(&mut self) {
-        let (full, header) = (self.durable.header.capacity, &mut self.state.header);
-        let half = (header.capacity / 2).next_multiple_of(CAPACITY_UNIT);
-        // A boot during a repair writes a third ring, beside the corrupt one and the last provisional one.
-        let may_shrink = header.capacity == full
-            || header.replaces != 0 && (full / 16..header.capacity).contains(&half);
-        let tries_half = may_shrink && self.state.end - header.tail <= half;
-        header.capacity = if tries_half { half } else { full };
-    }
-
     /// Moves the log to a new file, once the running commit has ended.
     pub(super) fn relocate(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
         self.must_relocate = true;
@@ -272,20 +220,21 @@ impl RingWriter {
         if !self.is_between_commits() {
             return;
         }
-        if std::mem::take(&mut self.must_relocate) {
+        if std::mem::take(&mut self.must_relocate) || self.grow(disk) {
             self.start_relocation(disk);
-        } else if self.has_new_header || !self.queue.is_empty() {
+        } else if self.has_new_header || !self.queue.is_empty() || self.copies_from.is_some() {
             self.start_commit(disk, probe);
         }
     }
 
-    /// Returns the number and the size of the queued records that fit before the durable tail.
+    /// Returns the number and the size of the queued records that fit before the durable tail, with a
+    /// later copy of them and of the open records.
     fn fitting_records(&self) -> (usize, u64) {
-        let free = self.durable.header.tail + self.state.header.capacity - self.state.end;
+        let free = self.free_bytes();
         let (mut count, mut bytes) = (0, 0);
         for record in &self.queue {
             let more = bytes + encoded_len(record) as u64;
-            if batch_bytes(more) > free || BATCH_RECORD_BYTES.is_reached_by(bytes) {
+            if self.space_for(more) > free || BATCH_RECORD_BYTES.is_reached_by(bytes) {
                 break;
             }
             (count, bytes) = (count + 1, more);
@@ -294,12 +243,16 @@ impl RingWriter {
     }
 
     fn start_commit(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
-        let (count, record_bytes) = self.fitting_records();
-        if count == 0 && !self.has_new_header {
+        let records = self.take_copy().unwrap_or_else(|| {
+            let (count, bytes) = self.fitting_records();
+            self.queued_bytes -= bytes;
+            self.last_dequeued.0 += count as u64;
+            self.queue.drain(..count).collect()
+        });
+        if !records.is_empty() {
+            self.store_batch(records, disk, probe);
+        } else if !self.has_new_header {
             return;
-        }
-        if count > 0 {
-            self.store_batch(count, record_bytes, disk, probe);
         }
         if std::mem::take(&mut self.has_new_header) {
             let header = &mut self.state.header;
@@ -326,21 +279,14 @@ impl RingWriter {
         }
     }
 
-    /// Stores the first `count` queued records, which have `record_bytes` bytes, as one batch.
-    fn store_batch(
-        &mut self,
-        count: usize,
-        record_bytes: u64,
-        disk: &mut Disk<'_>,
-        probe: &mut impl Probe,
-    ) {
-        let start = self.state.end;
-        self.state.push(
-            self.queue.drain(..count).collect(),
-            batch_bytes(record_bytes),
-        );
-        self.queued_bytes -= record_bytes;
-        self.last_dequeued.0 += count as u64;
+    fn store_batch(&mut self, records: Arc<[Record]>, disk: &mut Disk<'_>, probe: &mut impl Probe) {
+        let (start, mut record_bytes) = (self.state.end, 0);
+        for record in &*records {
+            record_bytes += encoded_len(record) as u64;
+            self.open.add(record, start);
+        }
+        self.state.push(records, batch_bytes(record_bytes));
+        self.logged_bytes += self.state.end - start;
         let bytes = self.state.encode(start..self.state.end);
         let mut stored = 0;
         for range in file_ranges(self.state.header.capacity, start..self.state.end) {
@@ -388,8 +334,7 @@ impl RingWriter {
     fn start_relocation(&mut self, disk: &mut Disk<'_>) {
         (self.state.header.number, self.state.header.sequence) = (self.next_number, 1);
         self.next_number += 1;
-        // The delay after a cancelled growth must not restart this relocation.
-        self.backoff.cancel();
+        self.fit_to_budget(disk);
         self.has_new_header = false;
         self.activity =
             Activity::Relocating(Relocation::start(&self.state, disk), self.next_commit());
@@ -418,10 +363,7 @@ impl RingWriter {
                     RelocationStatus::Running => return,
                     RelocationStatus::Discarded if *result == Err(DiskError::NoSpace) => {
                         self.backoff.start(now);
-                        if !self.is_growing {
-                            return self.alternate_capacity();
-                        }
-                        self.cancel_growth();
+                        return self.try_smaller();
                     }
                     RelocationStatus::Discarded | RelocationStatus::Failed => {
                         return self.backoff.start(now);
@@ -442,15 +384,14 @@ impl RingWriter {
             &mut Activity::Writing(_, commit) => return self.switch_to(commit, disk, probe),
             &mut Activity::Switching(_, commit) => self.on_committed(commit),
         }
-        (self.activity, self.is_growing) = (Activity::Idle, false);
+        self.activity = Activity::Idle;
         self.advance(disk, probe);
     }
 
     fn on_committed(&mut self, commit: Commit) {
         (self.durable, self.is_open) = (commit, true);
-        let done = self.rewrite.take_if(|(it, _)| it.last <= commit.last);
-        if let Some((rewrite, position)) = done {
-            self.state.finish_rewrite(rewrite, position);
+        if self.copies_from.is_some() {
+            self.release_superseded();
         }
     }
 
@@ -519,3 +460,5 @@ impl RingWriter {
         );
     }
 }
+
+mod capacity;

@@ -1,11 +1,11 @@
 //! The store after its files have been read: routes disk completions to the components, and
 //! replaces corrupt files.
 
-use synod_port::files::{DiskError, FileName, OpId};
+use synod_port::files::{FileName, OpId};
 
 use super::StoreEvent;
-use super::exhaustion::Exhaustion;
 use super::repair::Repair;
+use super::space::Space;
 use crate::contract;
 use crate::fact::Fact;
 use crate::ids::Slot;
@@ -31,7 +31,7 @@ pub(super) struct OpenStore {
     pub(super) snapshot_reader: SnapshotReader,
     pub(super) partial_snapshot: PartialSnapshot,
     pub(super) scrubber: Scrubber,
-    pub(super) exhaustion: Exhaustion,
+    pub(super) space: Space,
     /// Corrupt files for which the replica has not been asked for a snapshot yet.
     pub(super) unreported_corrupt: Vec<FileName>,
     /// Corrupt snapshots and the files of a corrupt log. They are removed once a new snapshot is
@@ -50,14 +50,8 @@ impl OpenStore {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
-        // This component goes first. `on_no_space` removes its file, and would wait forever for an
-        // operation that has just completed.
         if let Some(saved) = self.partial_snapshot.on_disk(op, result, disk) {
             return Some(StoreEvent::PartialSnapshot(saved));
-        }
-        if *result == Err(DiskError::NoSpace) {
-            self.exhaustion.on_no_space(now.mono);
-            self.on_no_space(disk);
         }
         if let Some(event) = self.log.on_disk(now, op, result, disk, probe) {
             self.is_log_open |= event == LogEvent::Opened;
@@ -83,8 +77,8 @@ impl OpenStore {
         };
         self.partial_snapshot
             .on_snapshot_durable(archived.below, disk);
+        self.log.close_slots(archived.below);
         self.log.trim(archived.base, disk);
-        self.exhaustion.on_progress();
         let oldest = self.snapshots.oldest();
         contract!(
             probe,
@@ -103,17 +97,6 @@ impl OpenStore {
         self.log.confirm(disk, probe);
         *repair = Repair::Confirming { below };
         None
-    }
-
-    /// Removes the files that nothing depends on, because the disk is full.
-    fn on_no_space(&mut self, disk: &mut Disk<'_>) {
-        self.partial_snapshot.remove(disk);
-        // A newer snapshot may have been unreadable only briefly, and may be the only copy of the
-        // state.
-        let is_superseded = |file: &mut FileName| self.snapshots.supersedes(*file);
-        self.corrupt_files
-            .extract_if(.., is_superseded)
-            .for_each(|file| disk.remove(file));
     }
 
     /// Reports the old log of a repair, whose files have become readable.

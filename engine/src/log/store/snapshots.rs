@@ -31,23 +31,24 @@ impl Store {
         self.resumes_from.is_some()
     }
 
-    /// Starts a snapshot of the slots below `below`, and cancels one that is still being written.
-    /// Once the snapshot is durable, the log is compacted.
+    /// Starts a snapshot of the slots below `below` with about `length` bytes, and cancels one that is still
+    /// being written. Once the snapshot is durable, the log is compacted.
     pub(crate) fn begin_snapshot<P: Probe>(
         &mut self,
-        below: Slot,
+        (below, length): (Slot, u64),
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.snapshots.begin(below, disk, probe);
+            open.snapshots.begin(below, length, disk, probe);
+            open.space.polled = None;
         }
     }
 
     /// Returns the offset of the snapshot's next group, if the store can write it now.
-    pub(crate) fn wanted_snapshot_offset(&self) -> Option<u64> {
+    pub(crate) fn wanted_snapshot_offset(&self, disk: &Disk<'_>) -> Option<u64> {
         match &self.phase {
-            Phase::Ready(open) => open.snapshots.wanted_offset(),
+            Phase::Ready(open) => open.snapshots.wanted_offset(disk),
             _ => None,
         }
     }
@@ -63,6 +64,7 @@ impl Store {
         if let Phase::Ready(open) = &mut self.phase {
             let last = last.map(|id| (id, open.log.replay_start(id.below, probe)));
             open.snapshots.write_group(state, last, disk);
+            open.space.polled = None;
         }
     }
 
@@ -102,11 +104,9 @@ impl Store {
         }
     }
 
-    /// Stores a chunk of a peer's snapshot, unless disk space is low.
+    /// Stores a chunk of a peer's snapshot, as far as the disk budget allows.
     pub(crate) fn save_chunk(&mut self, part: &SnapshotChunk, disk: &mut Disk<'_>) {
-        if let Phase::Ready(open) = &mut self.phase
-            && !open.log.is_disk_full()
-        {
+        if let Phase::Ready(open) = &mut self.phase {
             open.partial_snapshot.append(part, disk);
         }
     }

@@ -5,43 +5,17 @@ use proptest::prelude::*;
 use synod_port::files::{DiskOp, FileName};
 
 use crate::config::{Config, SECTOR};
-use crate::effects::LogRewrite;
-use crate::ids::{Lsn, Slot};
+use crate::ids::Slot;
 use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
 use crate::log::tests::host::{
     Host, boot, boot_with_config, booted_host, config, host_with_large_blocks, index_of, run,
-    segments, some_snapshot, steps_with_snapshots,
+    segments, steps_with_snapshots,
 };
 use crate::probe::FullProbe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-
-#[test]
-fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
-    let mut host = booted_host(0, ());
-    // Appends an accept, and takes the two snapshots that compaction needs. No slot is chosen.
-    let has_the_first_after_a_vote = |host: &mut Host<()>| {
-        host.append(2000);
-        host.run_until_idle();
-        for _ in 0..2 {
-            host.write_snapshot(some_snapshot(Slot(0)));
-            host.run_until_idle();
-        }
-        !host.disk.names("log-00000001").is_empty()
-    };
-    for _ in 0..6 {
-        assert!(has_the_first_after_a_vote(&mut host));
-    }
-    let (from, last) = (Slot(0), Lsn(host.acked + 2));
-    host.store.begin_rewrite(LogRewrite { from, last });
-    assert!(
-        has_the_first_after_a_vote(&mut host),
-        "the rewrite lacks a record"
-    );
-    assert!(!has_the_first_after_a_vote(&mut host));
-}
 
 #[test]
 fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
@@ -106,14 +80,14 @@ fn longer_segments_of_an_earlier_configuration_are_read_in_full() {
 fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
     for restarts in [true, false] {
         let disk = FakeDisk::with(store::format(&config()));
-        let mut host = Host::new(config(), disk, 7, FullProbe::new(None));
+        let mut host = Host::with_ledger(None, config(), disk, 7, FullProbe::new(None));
         let mut most = 0;
         for _ in 0..60 {
             host.run_until_idle();
             host.disk.fail_sync = !restarts;
             host.append(9);
             host.run_until_idle();
-            if std::mem::take(&mut host.reported_rewrite_due) {
+            if std::mem::take(&mut host.reported_compaction) {
                 host.save();
                 host.run_until_idle();
             }
@@ -189,7 +163,7 @@ fn boot_on_a_full_disk_removes_the_partly_received_snapshot() {
 }
 
 #[test]
-fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
+fn possibly_durable_segment_is_kept_until_its_name_is_durable() {
     let mut host = booted_host(1, FullProbe::new(None));
     host.append(701);
     // The record's fsync fails, and then the directory fsync for the replacement segment.
@@ -205,7 +179,8 @@ fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
         host.complete();
         most = most.max(segments(&host));
     }
-    assert_eq!((failures, most, segments(&host)), (2, 3, 2));
+    assert_eq!((failures, most, segments(&host)), (2, 2, 2));
+    assert_eq!(host.acked, 1);
 }
 
 /// Boots a node of a cluster of `nodes` after the snapshot that it installed from a peer was

@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
+use crate::budget::Formula;
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::{Config, SECTOR};
@@ -14,6 +15,7 @@ use crate::ids::{Ballot, ClusterId, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Output, Outputs, Sink};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::{FakeDisk, TestRng};
+use crate::log::ledger::Ledger;
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::log::store::{self, Compaction, Store, StoreEvent};
 use crate::log::{LogMedium, RingSize};
@@ -22,7 +24,7 @@ use crate::record::Record;
 use crate::recovered::Recovered;
 use crate::snapshot::{Snapshot, SnapshotId};
 use crate::tests::{ballot, vote_record};
-use crate::time::{Now, Span};
+use crate::time::{Mono, Now, Span, earlier};
 
 /// The salt of every ring in these tests.
 pub(super) const SALT: u64 = 0x5a17_0123_4567_89ab;
@@ -127,13 +129,37 @@ pub(super) struct Host<P: Probe> {
     pub(super) torn: u64,
     /// Whether the store requested a snapshot to replace a corrupt file.
     pub(super) reported_corruption: bool,
-    /// Whether the store requested a snapshot because it has too many segments.
-    pub(super) reported_rewrite_due: bool,
+    /// Whether the store requested a snapshot to free space.
+    pub(super) reported_compaction: bool,
 }
 
 impl<P: Probe> Host<P> {
     pub(super) fn new(config: Config, disk: FakeDisk, seed: u64, probe: P) -> Self {
-        let (mut ops, mut out) = (DiskState::default(), HostSink::default());
+        Self::on(DiskState::default(), config, disk, seed, probe)
+    }
+
+    /// Returns a store whose operations pass through a ledger, as a node's do.
+    pub(super) fn with_ledger(
+        budget_bytes: Option<u64>,
+        config: Config,
+        disk: FakeDisk,
+        seed: u64,
+        probe: P,
+    ) -> Self {
+        let formula = Formula {
+            block_bytes: config.block_bytes.into(),
+        };
+        Self::on(
+            DiskState::with_ledger(Ledger::new(formula, budget_bytes)),
+            config,
+            disk,
+            seed,
+            probe,
+        )
+    }
+
+    fn on(mut ops: DiskState, config: Config, disk: FakeDisk, seed: u64, probe: P) -> Self {
+        let mut out = HostSink::default();
         let store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out)).with_salt(SALT);
         let mut host = Self {
             config,
@@ -158,7 +184,7 @@ impl<P: Probe> Host<P> {
             promised: Ballot::ZERO,
             torn: 0,
             reported_corruption: false,
-            reported_rewrite_due: false,
+            reported_compaction: false,
         };
         host.collect(out);
         host
@@ -185,11 +211,10 @@ impl<P: Probe> Host<P> {
             &mut self.probe,
         );
         self.load();
-        if let Some((snapshot, at)) = self
-            .writing
-            .as_ref()
-            .zip(self.store.wanted_snapshot_offset())
-        {
+        let wanted = self
+            .store
+            .wanted_snapshot_offset(&Disk::new(&mut self.ops, &mut out));
+        if let Some((snapshot, at)) = self.writing.as_ref().zip(wanted) {
             let rest = &snapshot.state[at as usize..];
             let last = (rest.len() <= GROUP_BYTES).then(|| snapshot.id());
             let (group, disk) = (
@@ -202,15 +227,14 @@ impl<P: Probe> Host<P> {
         self.store.check_invariants(&self.probe);
         self.collect(out);
         self.on_event(event);
-        let compaction = Compaction {
-            is_exhausted: false,
-            needs_deletions: false,
-            room_bytes: 0,
-            applied_below: self.saving,
-            is_running: self.store.is_saving_snapshot(),
-            is_possible: false,
-        };
         loop {
+            let compaction = Compaction {
+                applied_below: self.end(),
+                is_running: self.store.is_saving_snapshot() || self.reported_compaction,
+                is_possible: true,
+                state_bytes: 0,
+                wanted_room: 0,
+            };
             let mut out = HostSink::default();
             let mut disk = Disk::new(&mut self.ops, &mut out);
             let polled = self.store.poll(compaction, &mut disk, &mut self.probe);
@@ -243,24 +267,16 @@ impl<P: Probe> Host<P> {
 
     /// Starts to write `snapshot`.
     pub(super) fn write_snapshot(&mut self, snapshot: Snapshot) {
-        let below = self.writing.insert(snapshot).below;
+        let id = self.writing.insert(snapshot).id();
         self.with(|store, disk, probe| {
-            store.begin_snapshot(below, disk, probe);
+            store.begin_snapshot((id.below, id.length), disk, probe);
             None
         });
     }
 
     fn on_event(&mut self, event: Option<StoreEvent>) {
         match event {
-            None
-            | Some(
-                StoreEvent::Reread { .. }
-                | StoreEvent::Space(_)
-                | StoreEvent::Exhausted(_)
-                | StoreEvent::Room(_)
-                | StoreEvent::Compact
-                | StoreEvent::MeasureOpenSlots,
-            ) => {}
+            None | Some(StoreEvent::Reread { .. } | StoreEvent::Space(_)) => {}
             Some(StoreEvent::Ready(recovered, id)) => {
                 self.on_ready(self.with_snapshot(recovered, id))
             }
@@ -271,7 +287,7 @@ impl<P: Probe> Host<P> {
                 self.saved = below;
             }
             Some(StoreEvent::Corruption(_)) => self.reported_corruption = true,
-            Some(StoreEvent::RewriteDue) => self.reported_rewrite_due = true,
+            Some(StoreEvent::Compact) => self.reported_compaction = true,
             Some(StoreEvent::PartialSnapshot(_) | StoreEvent::Chunks(_)) => {
                 panic!("no peer sends or fetches a snapshot")
             }
@@ -337,7 +353,7 @@ impl<P: Probe> Host<P> {
             return;
         }
         if self.running.is_empty() {
-            let Some(deadline) = self.store.deadline() else {
+            let Some(deadline) = self.deadline() else {
                 return;
             };
             self.now.mono = deadline;
@@ -373,7 +389,11 @@ impl<P: Probe> Host<P> {
     }
 
     pub(super) fn idle(&self) -> bool {
-        self.halted.is_some() || (self.running.is_empty() && self.store.deadline().is_none())
+        self.halted.is_some() || (self.running.is_empty() && self.deadline().is_none())
+    }
+
+    fn deadline(&self) -> Option<Mono> {
+        earlier(self.store.deadline(), self.ops.deadline())
     }
 
     /// Runs until the store is idle. A store that scrubs never is, so it runs for 200 steps.
@@ -388,11 +408,15 @@ impl<P: Probe> Host<P> {
         assert!(scrubs, "the store did not become idle");
     }
 
+    fn end(&self) -> Slot {
+        Slot((self.base.len() + self.appended.len()) as u64)
+    }
+
     pub(super) fn append(&mut self, size: usize) {
         if !self.ready {
             return;
         }
-        let slot = Slot((self.base.len() + self.appended.len()) as u64);
+        let slot = self.end();
         let value = Value((0..size).map(|at| at as u8 ^ slot.0 as u8).collect());
         let record = match size % 3 {
             0 => Record::Learned { slot, value },
@@ -413,8 +437,8 @@ impl<P: Probe> Host<P> {
 
     /// Requests a snapshot that covers all appended records.
     pub(super) fn save(&mut self) {
-        let below = Slot((self.base.len() + self.appended.len()) as u64);
-        if self.ready && below > self.saving {
+        let below = self.end();
+        if self.ready && (below > self.saving || self.ops.ledger().is_some()) {
             self.saving = below;
             self.write_snapshot(some_snapshot(below));
         }
@@ -451,7 +475,11 @@ impl<P: Probe> Host<P> {
         let sectors = 8 << self.dice.below(4);
         self.config.segment_bytes = sectors * SECTOR as u32;
         let mut out = HostSink::default();
-        self.ops = DiskState::default();
+        let ledger = self
+            .ops
+            .ledger()
+            .map(|it| Ledger::new(it.formula, it.limit_bytes()));
+        self.ops = ledger.map(DiskState::with_ledger).unwrap_or_default();
         self.ready = false;
         let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
         self.store = store.with_salt(SALT);

@@ -274,7 +274,7 @@ fn ring_grows_for_a_record_that_no_snapshot_makes_room_for() {
     host.run_until_idle();
     assert_eq!(
         (host.acked, ring_file(&host).1.len() as u64),
-        (1, (32 << 10) + OVERHEAD_BYTES)
+        (1, (40 << 10) + OVERHEAD_BYTES)
     );
     host.power_cycle();
     assert_eq!(host.base.len(), 1);
@@ -282,9 +282,11 @@ fn ring_grows_for_a_record_that_no_snapshot_makes_room_for() {
 
 #[test]
 fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
-    let mut host = open_host(4, FullProbe::new(None));
+    let disk = formatted(&config(), ring_of(4));
+    let mut host = Host::with_ledger(None, config(), disk, 0, FullProbe::new(None));
+    host.run_until_idle();
     host.disk.full = true;
-    host.append(20_000);
+    host.append(200_000);
     host.promise();
     (0..50).for_each(|_| host.complete());
     assert_eq!((host.promised, host.acked), (host.requested, 0));
@@ -296,7 +298,7 @@ fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
 }
 
 #[test]
-fn relocation_that_does_not_fit_tries_half_the_capacity() {
+fn ring_that_is_relocated_on_a_full_disk_regains_its_capacity() {
     let mut host = open_host(16, FullProbe::new(None));
     (host.disk.fail_sync, host.disk.full) = (true, true);
     host.append(SMALL);
@@ -307,7 +309,7 @@ fn relocation_that_does_not_fit_tries_half_the_capacity() {
     host.run_until_idle();
     assert_eq!(
         (host.acked, ring_file(&host).1.len() as u64),
-        (1, (8 << 10) + OVERHEAD_BYTES)
+        (1, (16 << 10) + OVERHEAD_BYTES)
     );
     host.power_cycle();
     assert_eq!(host.base.len(), 1);

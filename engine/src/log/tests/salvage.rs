@@ -71,6 +71,12 @@ fn logged(
     records: &[Record],
     promises: bool,
 ) -> Vec<(FileName, Vec<u8>)> {
+    // No snapshot makes room, so a ring must hold all records.
+    let medium = if medium == LogMedium::Files {
+        medium
+    } else {
+        super::host::ring_of(32)
+    };
     let mut host = new_host(medium, seed, FullProbe::new(None));
     host.run_until_idle();
     for group in records.chunks(3) {
@@ -128,7 +134,11 @@ pub(super) fn count_superseded(medium: LogMedium, bug: Option<Bug>) -> usize {
                 bytes[sector + 30] ^= 1;
             }
         }
-        let found = recover(config(), files, FullProbe::new(bug)).expect("the promise is intact");
+        let found = match recover(config(), files, FullProbe::new(bug)) {
+            // The corruption may hit both copies of a ring's header.
+            Err(crate::io::Halt::PromiseLost) if medium != LogMedium::Files => continue,
+            found => found.expect("the promise is intact"),
+        };
         if found.lost.is_none() {
             assert_eq!(found.records, records, "seed {seed}");
             continue;

@@ -17,7 +17,7 @@ impl LogWriter {
         contract!(
             probe,
             QueuedRecordsMakeProgress,
-            !has_work || is_busy || self.is_paused || self.backoff.until().is_some(),
+            !has_work || is_busy || self.blocked_bytes.is_some() || self.backoff.until().is_some(),
             "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
@@ -38,11 +38,7 @@ impl LogWriter {
         let preparing = self.preparing.iter().map(|making| making.number);
         let next = self.spare.iter().map(|spare| spare.file);
         let temporary = preparing.clone().map(tmp_name);
-        let kept = self
-            .replacement
-            .iter()
-            .flat_map(|it| it.attempts.iter().copied());
-        let next = next.chain(temporary).chain(kept);
+        let next = next.chain(temporary);
         used.chain(preparing).map(log_name).chain(next)
     }
 
@@ -67,7 +63,7 @@ mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut writer = LogWriter::open(start(), &mut disk, &mut probe);
+        let mut writer = LogWriter::open(start(), &[], &mut disk, &mut probe);
         writer.check_invariants(&probe);
         act(&mut writer);
         writer.check_invariants(&probe);
@@ -83,7 +79,7 @@ mod tests {
     #[should_panic(expected = "contract SpareSegmentIsNewer")]
     fn spare_older_than_the_active_segment_fails_an_assertion() {
         check_after(|writer| {
-            writer.push_segment(5);
+            writer.push_segment(5, 8);
             writer.spare = Some(WritePosition {
                 segment: 4,
                 file: log_name(4),

@@ -1,15 +1,16 @@
 //! Prepares segments: the spare that takes over when the active segment is full, and the
-//! replacement that a boot or an I/O error needs.
+//! replacement that a boot, an I/O error or a compaction needs.
 
 use synod_assert::{Limit, limit};
-use synod_port::files::{Bytes, DiskOp, FileName};
+use synod_port::files::{Bytes, DiskError, DiskOp};
 
 use super::{LogWriter, WritePosition, WriterEvent};
 use crate::codec::record;
+use crate::config::SECTOR;
 use crate::contract;
 use crate::contract::OrNothing;
 use crate::ids::Lsn;
-use crate::log::disk::{Disk, Script};
+use crate::log::disk::{Disk, DiskResult, Script};
 use crate::log::sector;
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, preparation_ops, tmp_name};
 use crate::probe::Probe;
@@ -19,9 +20,9 @@ use crate::probe::Probe;
 /// fill its disk. The second snapshot removes the segments.
 const MAX_EARLY_SEGMENTS: Limit<usize> = limit!("early-segments", 8, 1..=4);
 
-/// The maximum number of segments that are kept after a rename that reported an error but may have
-/// taken effect.
-const MAX_KEPT_ATTEMPTS: Limit<usize> = limit!("kept-segment-attempts", 8, 0..=1);
+/// The length of a new node's first segment, which is written before any space is secured.
+/// Fixed: short runs reach it.
+const FIRST_SEGMENT_BYTES: u64 = 64 << 10;
 
 /// A segment that is being prepared.
 #[derive(Clone, Debug)]
@@ -29,24 +30,20 @@ pub(super) struct SegmentPreparation {
     pub(super) number: u64,
     sectors: u32,
     pub(super) script: Script,
+    /// The step with which a failed script continues after the backoff.
+    pub(super) retry_step: usize,
 }
 
 /// The cut and the first group that a new segment must hold before the log can continue, after a
-/// boot or a failed write or fsync.
+/// boot, after a failed write or fsync, or in a compaction.
 #[derive(Clone, Debug)]
 pub(super) struct Replacement {
     pub(super) cut: u64,
     pub(super) payload: Bytes,
     /// The last record in `payload`, or `None` at boot.
     pub(super) last: Option<Lsn>,
-    /// Segments of failed attempts that hold the payload and may already have their `log-` name.
-    ///
-    /// A directory fsync for another file can make such a name durable, and with it the accepts in
-    /// the payload. A replica never deletes the only durable copy of an accept, so these files stay
-    /// until an attempt succeeds.
-    pub(super) attempts: Vec<FileName>,
-    /// Whether one of `attempts` is known to be renamed, so that later ones need not be kept.
-    is_named: bool,
+    /// Whether a compaction has copied the payload.
+    pub(super) is_copy: bool,
 }
 
 impl Replacement {
@@ -55,8 +52,7 @@ impl Replacement {
             cut,
             payload,
             last,
-            attempts: Vec::new(),
-            is_named: false,
+            is_copy: false,
         }
     }
 }
@@ -68,12 +64,18 @@ impl LogWriter {
         let flight = self.in_flight.take().expect("a group is in flight");
         let mut payload = sector::payload_of(&flight.data);
         flight.withheld.append_payload(&mut payload);
-        self.replacement = Some(Replacement::new(
-            self.synced,
-            payload.into(),
-            Some(flight.last),
-        ));
         self.group = flight.group;
+        let rescue = Replacement::new(self.synced, payload.into(), Some(flight.last));
+        self.start_replacement(rescue, disk, probe);
+    }
+
+    pub(super) fn start_replacement<P: Probe>(
+        &mut self,
+        replacement: Replacement,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        self.replacement = Some(replacement);
         self.active = None;
         if let Some(spare) = self.spare.take() {
             disk.remove(spare.file);
@@ -82,24 +84,29 @@ impl LogWriter {
         self.prepare_segment(disk, probe);
     }
 
-    /// Keeps the segment whose preparation failed at `step`, if it may be the only copy of the
-    /// payload under a `log-` name.
-    pub(super) fn keep_if_renamed(&mut self, step: usize, disk: &mut Disk<'_>) {
-        let (Some(rescue), Some(making)) = (&mut self.replacement, &self.preparing) else {
+    /// Handles a failure at `step` of a preparation. The caller starts the backoff.
+    ///
+    /// From its rename on, a segment with a payload may have a durable name, and with it the only
+    /// durable copy of an accept. It therefore stays, and the step is repeated.
+    pub(super) fn on_preparation_failed(
+        &mut self,
+        step: usize,
+        result: &DiskResult,
+        disk: &mut Disk<'_>,
+    ) {
+        let has_payload = self
+            .replacement
+            .as_ref()
+            .is_some_and(|it| !it.payload.is_empty());
+        let Some(preparing) = &mut self.preparing else {
             return;
         };
-        if rescue.is_named || rescue.payload.is_empty() {
-            return;
-        }
-        match making.script.operation(step) {
-            DiskOp::SyncDir => rescue.is_named = true,
-            DiskOp::Rename { .. } if !MAX_KEPT_ATTEMPTS.is_reached_by(rescue.attempts.len()) => {
-                disk.remove(tmp_name(making.number));
-            }
-            _ => return,
-        }
-        rescue.attempts.push(log_name(making.number));
-        self.preparing = None;
+        preparing.retry_step = match preparing.script.operation(step) {
+            // An earlier attempt that reported an error has taken effect.
+            DiskOp::Rename { .. } if has_payload && *result == Err(DiskError::NotFound) => step + 1,
+            DiskOp::Rename { .. } | DiskOp::SyncDir if has_payload => step,
+            _ => return self.abandon_preparation(disk),
+        };
     }
 
     /// Abandons the segment that is being prepared, and removes its file.
@@ -111,10 +118,36 @@ impl LogWriter {
         }
     }
 
+    /// Starts to prepare the next segment, if none is on its way and the allowance covers it.
     pub(super) fn prepare_spare<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.spare.is_none() && self.preparing.is_none() && self.backoff.until().is_none() {
+        if self.lacks_spare() && disk.allowance() >= Some(self.least_segment_bytes()) {
             self.prepare_segment(disk, probe);
         }
+    }
+
+    /// Like [`prepare_spare`](Self::prepare_spare), for a log that cannot continue without the segment.
+    pub(super) fn await_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        self.prepare_spare(disk, probe);
+        self.blocked_bytes = self.lacks_spare().then(|| self.least_segment_bytes());
+    }
+
+    const fn lacks_spare(&self) -> bool {
+        self.spare.is_none() && self.preparing.is_none() && self.backoff.until().is_none()
+    }
+
+    /// Returns the length of a segment that holds the payload of the replacement, or else the next record.
+    fn least_sectors(&self) -> u32 {
+        let bytes = match &self.replacement {
+            Some(replacement) => replacement.payload.len(),
+            None => self.queue.front().map_or(0, record::encoded_len),
+        };
+        (self.alignment.first_group_sector() + sector::sectors_for(bytes).max(1))
+            .next_multiple_of(8)
+    }
+
+    /// Returns the disk space of such a segment and its name.
+    fn least_segment_bytes(&self) -> u64 {
+        u64::from(self.least_sectors() + 1) * SECTOR as u64
     }
 
     pub(super) fn prepare_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
@@ -125,22 +158,25 @@ impl LogWriter {
             "segment {} was started while another segment was being prepared",
             self.number
         );
-        if self.is_paused {
-            return;
-        }
         let number = self.number;
         self.number += 1;
-        let sectors = self.next_sectors();
+        // A compaction frees whole segments, so no segment takes more than half of the allowance.
+        let is_copy = self.replacement.as_ref().is_some_and(|it| it.is_copy);
+        let mut share = disk.allowance().filter(|_| !is_copy).unwrap_or(0) / 2;
+        if let Some(ledger) = disk
+            .ledger()
+            .filter(|it| number == 1 && !it.has_lacked_space())
+        {
+            share = FIRST_SEGMENT_BYTES.min(ledger.unused_of_limit() / 16);
+        }
+        let share = share / SECTOR as u64;
+        let sectors = share.min(self.sectors.into()) as u32 / 8 * 8;
         let (cut, payload) = self
             .replacement
             .as_ref()
             .map_or((NO_CUT, [].as_slice()), |rescue| {
                 (rescue.cut, &rescue.payload)
             });
-        let next = self.queue.front().map_or(0, record::encoded_len);
-        // The rescued payload or the next record must fit, even in a small segment.
-        let needed = self.alignment.first_group_sector()
-            + sector::sectors_for(payload.len().max(next)).max(1);
         // A rescue voids all groups after the last synced one, so it continues from that group's
         // segment.
         let previous = match self.replacement {
@@ -153,7 +189,7 @@ impl LogWriter {
             first: self.group,
             synced: self.synced,
             cut,
-            sectors: sectors.max(needed.next_multiple_of(8)),
+            sectors: sectors.max(self.least_sectors()),
             alignment: self.alignment,
             previous,
             provisional_since: self.provisional_since,
@@ -162,6 +198,7 @@ impl LogWriter {
             number,
             sectors: header.sectors,
             script: Script::start(preparation_ops(&header, payload, probe), disk),
+            retry_step: 0,
         });
     }
 
@@ -185,7 +222,6 @@ impl LogWriter {
             self.start_next_group(disk, probe);
             return None;
         };
-        rescue.attempts.iter().for_each(|file| disk.remove(*file));
         let cut = (rescue.cut != NO_CUT).then_some(rescue.cut);
         contract!(
             probe,
@@ -199,14 +235,18 @@ impl LogWriter {
             sector: self.sector_after(place.sector, &rescue.payload),
             ..place
         });
-        self.push_segment(number);
+        self.push_segment(number, sectors);
         if let Some(extent) = self.segments.last_mut() {
-            extent.started_early = true;
-            let records = record::records(&rescue.payload).map_while(Result::ok);
-            records.for_each(|record| extent.add_record(&record));
+            extent.started_early = !rescue.is_copy;
+            for record in record::records(&rescue.payload).map_while(Result::ok) {
+                extent.add_record(&record);
+                self.open.add(&record, number);
+            }
         }
+        self.release_superseded();
         let early = self.segments.iter().filter(|extent| extent.started_early);
-        self.has_too_many_segments = MAX_EARLY_SEGMENTS.is_exceeded_by(early.count());
+        self.has_too_many_segments |=
+            !rescue.is_copy && MAX_EARLY_SEGMENTS.is_exceeded_by(early.count());
         let has_group = !rescue.payload.is_empty();
         self.has_unreported_segment |= has_group;
         if has_group {
@@ -246,7 +286,6 @@ pub(super) mod tests {
             tail_payload: [].into(),
             segments: Vec::new(),
             is_provisional: false,
-            begins_small: false,
         }
     }
 
@@ -256,7 +295,7 @@ pub(super) mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        LogWriter::open(start(), &mut disk, &mut probe).on_prepared(&mut disk, &mut probe);
+        LogWriter::open(start(), &[], &mut disk, &mut probe).on_prepared(&mut disk, &mut probe);
     }
 
     #[test]
@@ -265,6 +304,6 @@ pub(super) mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        LogWriter::open(start(), &mut disk, &mut probe).prepare_segment(&mut disk, &mut probe);
+        LogWriter::open(start(), &[], &mut disk, &mut probe).prepare_segment(&mut disk, &mut probe);
     }
 }

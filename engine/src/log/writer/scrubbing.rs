@@ -50,7 +50,7 @@ impl LogWriter {
     ) -> bool {
         if self.is_last_segment(damaged) && self.replacement.is_none() {
             self.active = None;
-            self.prepare_spare(disk, probe);
+            self.await_segment(disk, probe);
             self.start_next_group(disk, probe);
         }
         let is_file = |extent: &SegmentSummary| log_name(extent.start.segment) == damaged;

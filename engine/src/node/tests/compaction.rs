@@ -25,7 +25,7 @@ fn disk_usage_stays_bounded() {
     }
     // Of the 400 KB written, only two snapshots and the log since the older one remain.
     assert!((20_000..100_000).contains(&most), "{most} bytes");
-    assert!((1..most).contains(&reserve), "{reserve} bytes");
+    assert!((1..128 << 10).contains(&reserve), "{reserve} bytes");
     host.cut_power(FullProbe::new(None));
     host.assert_x(session, 3_000, &value);
 }

@@ -10,7 +10,6 @@ use crate::command::Command;
 use crate::hash::Table;
 use crate::ids::{Origin, SessionId};
 use crate::replica::prelude::*;
-use crate::replica::storage::peer_space::Shortage;
 use crate::roles::executor::CommandOutcome;
 use crate::roles::proposer::QueuedCommand;
 use admission::SessionAdmission;
@@ -222,11 +221,12 @@ impl PendingCommands {
         }
     }
 
-    /// Refuses the commands that were withdrawn from the queue for lack of disk space.
+    /// Refuses the commands that were withdrawn from the queue for lack of disk space. A client
+    /// retries them unless the refusal `is_final`.
     pub fn refuse_for_space(
         &mut self,
         withdrawn: Vec<QueuedCommand>,
-        shortage: Shortage,
+        is_final: bool,
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
     ) {
@@ -238,7 +238,7 @@ impl PendingCommands {
             {
                 // A client knows that a write has no effect only once each attempt is refused.
                 (0..=retries).for_each(|_| fx.reply(client, request, Outcome::Busy));
-                if shortage == Shortage::Exhausted {
+                if is_final {
                     core.notify(Notification::RefusedForSpace { client, request });
                 }
             }

@@ -7,10 +7,10 @@ mod chunk_window;
 mod download;
 
 use crate::replica::prelude::*;
+use crate::replica::window_size::{MAX_REQUESTS, max_delay};
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::snapshot::SnapshotChunk;
 use crate::status::DownloadProgress;
-use chunk_window::MAX_WINDOW_CHUNKS;
 use download::Download;
 
 /// The snapshot that a replica is fetching, if there is one.
@@ -91,6 +91,7 @@ impl<M: StreamingStateMachine> Downloads<M> {
     /// Decides whether a chunk belongs to the download. The replica can ask `peers` peers.
     pub fn on_chunk(
         &mut self,
+        now: Mono,
         from: NodeId,
         chunk: &SnapshotChunk,
         peers: usize,
@@ -130,11 +131,19 @@ impl<M: StreamingStateMachine> Downloads<M> {
         if at == partial.received {
             return Some(ChunkAction::Append);
         } else if at > partial.received {
-            partial.window.on_early_chunk(at, &chunk.bytes);
+            partial.window.on_early_chunk(
+                at,
+                &chunk.bytes,
+                now,
+                max_delay(&core.config),
+                &mut core.probe,
+            );
         } else if at == 0 && partial.is_stalled(peers) {
             // A plain catch-up request was answered with the same snapshot, so resume the download.
             partial.unanswered = 0;
             return Some(ChunkAction::Ask(partial.retry()));
+        } else {
+            core.chosen_log.on_duplicate_reply();
         }
         None
     }
@@ -150,12 +159,13 @@ impl<M: StreamingStateMachine> Downloads<M> {
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
     ) -> Option<SnapshotLoader<M>> {
-        // Chunks must delay neither a heartbeat by much of an election timeout, nor each other
-        // until they are requested again.
-        let max_delay = Span(core.config.election_min.0 / 3).min(core.config.retransmit);
         let (download, of, at) = (self.current.as_mut()?, chunk.of, chunk.at);
         let window = &mut download.window;
-        window.on_next_chunk(at, &chunk.bytes, now, max_delay, &mut core.probe);
+        let max_delay = max_delay(&core.config);
+        if let Some(took) = window.on_next_chunk(at, &chunk.bytes, now, max_delay, &mut core.probe)
+        {
+            core.chosen_log.on_round_trip(took);
+        }
         let (mut chunks, mut next) = (Vec::new(), Some(chunk.bytes.clone()));
         while let Some(chunk) = next {
             download.append(machine, &chunk);
@@ -206,10 +216,10 @@ impl<M: StreamingStateMachine> Downloads<M> {
         contract!(
             probe,
             ChunkWindowIsBounded,
-            download.window.len() <= 2 * MAX_WINDOW_CHUNKS.get(),
+            download.window.len() <= 2 * MAX_REQUESTS.get(),
             "{} chunks of a snapshot are requested or buffered, but the window is {}",
             download.window.len(),
-            MAX_WINDOW_CHUNKS.get()
+            MAX_REQUESTS.get()
         );
     }
 }

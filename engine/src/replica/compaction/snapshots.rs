@@ -38,10 +38,6 @@ pub(crate) struct Snapshots<M, C> {
     replacement_index: Option<Slot>,
     /// The bytes of the values that were applied since a snapshot was last due.
     applied_bytes: u64,
-    /// The periodic snapshots that have been due since disk space became low.
-    due_in_shortage: u64,
-    /// The end of the latest snapshot that was given up for lack of space.
-    cancelled_below: Slot,
 }
 
 impl<M, C> Default for Snapshots<M, C> {
@@ -53,8 +49,6 @@ impl<M, C> Default for Snapshots<M, C> {
             write: None,
             replacement_index: None,
             applied_bytes: 0,
-            due_in_shortage: 0,
-            cancelled_below: Slot(0),
         }
     }
 }
@@ -147,10 +141,6 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         self.applied_bytes = 0;
     }
 
-    pub const fn on_space_level(&mut self) {
-        self.due_in_shortage = 0;
-    }
-
     /// Asks for a snapshot of at least the slots below `below`, to replace corrupt data.
     pub fn require_replacement(&mut self, below: Slot) {
         self.replacement_index = self.replacement_index.max(Some(below));
@@ -161,13 +151,7 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
     }
 
     pub fn cancel_write(&mut self) {
-        if let Some(write) = self.write.take() {
-            self.cancelled_below = self.cancelled_below.max(write.below());
-        }
-    }
-
-    pub const fn cancelled_below(&self) -> Slot {
-        self.cancelled_below
+        self.write = None;
     }
 
     /// Ends the write of the snapshot at `below`. Returns it, with its state if that was loaded.
@@ -204,13 +188,6 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         oldest.map_or(Slot(0), |oldest| oldest.name.below)
     }
 
-    /// Counts a periodic snapshot that is due, and returns whether to skip it. During a shortage the
-    /// interval doubles each time, because the store can test for free space only between snapshots.
-    pub fn skips_periodic(&mut self, is_low_on_space: bool) -> bool {
-        self.due_in_shortage += u64::from(is_low_on_space);
-        is_low_on_space && !self.due_in_shortage.is_power_of_two()
-    }
-
     /// Leaves the bytes of snapshots to the caller's files, instead of holding them in memory.
     pub const fn use_files(&mut self) {
         self.storage = Storage::Files;
@@ -239,9 +216,14 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         write.is_some_and(|write| write.can_serialise(self.storage))
     }
 
-    /// Starts a snapshot of the applied state.
-    pub fn write_local(&mut self, executor: &Executor<M>, core: &mut Core<impl Probe>) {
-        let mut write = SnapshotWrite::local(executor.freeze(&mut core.probe));
+    /// Starts a snapshot of the applied state, which has about `length` bytes.
+    pub fn write_local(
+        &mut self,
+        executor: &Executor<M>,
+        length: u64,
+        core: &mut Core<impl Probe>,
+    ) {
+        let mut write = SnapshotWrite::local(executor.freeze(&mut core.probe), length);
         if core.probe.contracts() || bug_install_older_snapshot(&mut core.probe) {
             write.start_check(executor.machine());
         }
@@ -249,8 +231,8 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
     }
 
     /// Starts to write the state that was loaded from a peer's snapshot.
-    pub fn write_fetched(&mut self, loaded: Executor<M>, core: &mut Core<impl Probe>) {
-        let write = SnapshotWrite::fetched(loaded, &mut core.probe);
+    pub fn write_fetched(&mut self, loaded: Executor<M>, length: u64, core: &mut Core<impl Probe>) {
+        let write = SnapshotWrite::fetched(loaded, length, &mut core.probe);
         self.begin_write(write, core);
     }
 
@@ -266,21 +248,18 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         self.write = Some(write);
     }
 
-    /// Serialises about `message_bytes` more of the snapshot in progress. Returns whether that has
-    /// completed a local snapshot for the first time.
+    /// Serialises about `message_bytes` more of the snapshot in progress. Returns the length of a local
+    /// snapshot that this has completed for the first time.
     pub fn serialise(
         &mut self,
         executor: &Executor<M>,
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
-    ) -> bool {
+    ) -> Option<u64> {
         self.bug_unfrozen_snapshot(executor, &mut core.probe);
         let storage = self.storage;
         let write = self.write.as_mut();
-        let Some(write) = write.filter(|write| write.can_serialise(storage) && fx.halt.is_none())
-        else {
-            return false;
-        };
+        let write = write.filter(|write| write.can_serialise(storage) && fx.halt.is_none())?;
         let max_bytes = match storage {
             Storage::Memory if write.is_fetched => usize::MAX,
             _ => core.config.message_bytes as usize,
@@ -290,13 +269,13 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
             core.halt_for_machine(error.clone(), fx);
         }
         if !write.frozen.is_complete() {
-            return false;
+            return None;
         }
         if let Some(check) = write.check.take() {
             write.loaded = match check.finish(executor) {
                 Err(LoadError::Io(error)) => {
                     core.halt_for_machine(error, fx);
-                    return false;
+                    return None;
                 }
                 loaded => loaded.ok(),
             };
@@ -309,20 +288,22 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
             );
         }
         if std::mem::replace(&mut write.was_serialised, true) {
-            return false;
+            return None;
         }
         let wanted = &mut self.replacement_index;
         wanted.take_if(|below| *below <= write.below());
         if storage == Storage::Memory {
             fx.snapshot = Some(write.frozen.snapshot().clone());
         }
-        !write.is_fetched
+        (!write.is_fetched).then(|| write.frozen.id().length)
     }
 
-    /// Returns the first slot after the snapshot in progress, once for each snapshot.
-    pub fn announce(&mut self) -> Option<Slot> {
+    /// Returns the first slot after the snapshot in progress and its expected length, once for each
+    /// snapshot.
+    pub fn announce(&mut self) -> Option<(Slot, u64)> {
         let write = self.write.as_mut()?;
-        (!std::mem::replace(&mut write.is_announced, true)).then(|| write.below())
+        (!std::mem::replace(&mut write.is_announced, true))
+            .then(|| (write.below(), write.expected_length))
     }
 
     /// Passes the group of bytes at offset `at` of the snapshot in progress to `store`, if it is

@@ -1,7 +1,8 @@
 //! Graceful leadership transfer (Raft thesis 3.10).
 //!
-//! The leader stops taking commands, and commits those that it has taken. It then sends its commit
-//! index to the target, which catches up to it and campaigns without a pre-vote. The campaign is an
+//! While the target lags, the leader continues to serve. Then it stops taking commands, and commits those
+//! that it has taken. It sends its commit index to the target, which catches up to it and campaigns without
+//! a pre-vote. The campaign is an
 //! ordinary phase 1, so safety does not depend on anything here.
 
 mod preference;
@@ -9,6 +10,7 @@ mod preference;
 use crate::leadership::TransferOutcome;
 use crate::replica::prelude::*;
 use crate::replica::reads::lease_holder::LeaseHolder;
+use crate::replica::replication::followers::Followers;
 use preference::Preference;
 
 /// A leader's transfer in progress, and its choice of when to start one by itself.
@@ -16,9 +18,11 @@ use preference::Preference;
 pub(crate) struct Handover {
     transfer: Option<Transfer>,
     pub preference: Preference,
+    /// The ballot of the last leader that has asked this replica to take over.
+    pub offered_by: Option<Ballot>,
 }
 
-/// A period in which the leader takes no commands because it is handing over.
+/// A period in which the leader is handing over.
 #[derive(Clone, Copy, Hash, Debug)]
 struct Transfer {
     /// The voter that should take over. `None` if the leader only waits for its last command.
@@ -29,6 +33,8 @@ struct Transfer {
     send_at: Mono,
     /// Whether the leader has taken its last command, and so resigns instead of giving up.
     is_final: bool,
+    /// Whether the target is [close](Followers::is_close) to the leader.
+    is_target_close: bool,
 }
 
 impl Handover {
@@ -48,35 +54,46 @@ impl Handover {
         self.transfer.is_some()
     }
 
-    pub fn start(
-        &mut self,
-        now: Mono,
-        target: Option<NodeId>,
-        lease: &mut LeaseHolder,
-        core: &mut Core<impl Probe>,
-    ) {
-        let timeout = core.options.transfer_timeout;
+    /// Whether the leader takes no commands.
+    #[inline]
+    pub fn is_draining(&self) -> bool {
+        self.transfer
+            .is_some_and(|it| it.is_final || it.is_target_close)
+    }
+
+    /// Starts a transfer. The caller must then call [`advance`](Self::advance).
+    pub fn start(&mut self, now: Mono, target: Option<NodeId>, core: &mut Core<impl Probe>) {
         if let Some(target) = target {
             core.statistics.0.transfers += 1;
             core.probe.event(|| Event::TransferStarted(target));
         }
         self.transfer = Some(Transfer {
             target,
-            until: now + timeout.unwrap_or(core.config.election_max.twice()),
+            until: now + core.transfer_timeout(),
             send_at: now,
             is_final: false,
+            is_target_close: false,
         });
-        self.advance(now, lease, core);
     }
 
     /// Tells the target to campaign, once every command that the leader has taken is committed.
-    pub fn advance(&mut self, now: Mono, lease: &mut LeaseHolder, core: &mut Core<impl Probe>) {
+    pub fn advance(
+        &mut self,
+        now: Mono,
+        followers: &Followers,
+        lease: &mut LeaseHolder,
+        core: &mut Core<impl Probe>,
+    ) {
         let Some(transfer) = &mut self.transfer else {
             return;
         };
+        transfer.is_target_close = transfer.target.is_none_or(|it| followers.is_close(it));
         let chosen_below = core.chosen_below();
         let is_drained = core.proposer.queued() == 0 && core.proposer.next() == Some(chosen_below);
-        if let Some(ballot) = core.leads().filter(|_| is_drained) {
+        if let Some(ballot) = core
+            .leads()
+            .filter(|_| is_drained && (transfer.is_final || transfer.is_target_close))
+        {
             match transfer.target {
                 None => transfer.until = now,
                 Some(target) if now >= transfer.send_at => {

@@ -147,15 +147,21 @@ impl Profiles {
     }
 
     /// The best voter to hand over to: by health, then by priority, then by commit index.
-    pub fn best(&self, now: Mono, peers: &Followers, core: &Core<impl Probe>) -> Option<NodeId> {
+    pub fn best(
+        &self,
+        now: Mono,
+        voters: NodeSet,
+        peers: &Followers,
+        core: &Core<impl Probe>,
+    ) -> Option<NodeId> {
         let rank = |peer: &NodeId| {
             let keeps_up = peers.health(now, *peer, core) == PeerHealth::Healthy;
             let is_healthy = keeps_up && self.of(*peer).is_none_or(|it| it.is_healthy);
             let commit_index = peers.of(now, *peer, core).map(|it| it.commit_index);
             (is_healthy, self.priority(*peer), commit_index)
         };
-        let voters = core.members.current().voter_nodes().ascending();
         voters
+            .ascending()
             .filter(|peer| peers.answers(now, *peer, core) && self.may_lead(*peer))
             .max_by_key(rank)
     }

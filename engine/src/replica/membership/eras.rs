@@ -18,8 +18,9 @@ use crate::replica::storage::log_state::LogState;
 #[derive(Clone, Hash, Debug, Default)]
 pub(crate) struct Eras {
     activation: Activation,
-    /// Whether this replica led when the previous era ended, and so campaigns without a timeout.
-    was_leader: bool,
+    /// Whether this replica campaigns without a timeout: it led when the previous era ended, or a leader that
+    /// has left named it.
+    is_first_candidate: bool,
     /// The highest prepare that came before this replica could answer it, with its first slot.
     early_prepare: Option<(Ballot, Slot)>,
     /// The latest era that a peer has shown.
@@ -174,8 +175,8 @@ impl Eras {
     }
 
     /// Notes that the applied state has entered a new era.
-    pub fn enter(&mut self, was_leader: bool, core: &Core<impl Probe>) {
-        (self.activation, self.was_leader) = (Activation::Unlogged, was_leader);
+    pub fn enter(&mut self, is_first_candidate: bool, core: &Core<impl Probe>) {
+        (self.activation, self.is_first_candidate) = (Activation::Unlogged, is_first_candidate);
         if core.members.era() >= self.latest && core.members.is_member() {
             self.informers = NodeSet::default();
         }
@@ -219,11 +220,11 @@ impl Eras {
         let era = core.members.era();
         let early = &mut self.early_prepare;
         let early = early.take_if(|(ballot, _)| ballot.era() <= era);
-        let was_leader = std::mem::take(&mut self.was_leader);
+        let is_first_candidate = std::mem::take(&mut self.is_first_candidate);
         if let Some((ballot, slot)) = early.filter(|(ballot, _)| self.takes_part_in(*ballot, core))
         {
             return Some(EraAction::Promise(ballot, slot));
         }
-        (was_leader && !self.is_established(core)).then_some(EraAction::Campaign)
+        (is_first_candidate && !self.is_established(core)).then_some(EraAction::Campaign)
     }
 }

@@ -36,6 +36,11 @@ impl Notifications {
         self.queued.push(notification);
     }
 
+    /// Sets what the node has reported about its disk during its boot.
+    pub const fn assume_low_space(&mut self, is_low: bool) {
+        self.reported.is_low_on_space = is_low;
+    }
+
     /// Removes and returns the queued notifications, and those for the changes that led to `state`.
     #[inline]
     pub fn drain(&mut self, state: ReportedState, epoch: u64) -> std::vec::Drain<'_, Notification> {

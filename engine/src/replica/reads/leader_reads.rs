@@ -64,11 +64,6 @@ impl LeaderReads {
         self.heartbeat_at
     }
 
-    /// Makes the next heartbeat due.
-    pub fn hasten_heartbeat(&mut self, now: Mono) {
-        self.heartbeat_at = self.heartbeat_at.min(now);
-    }
-
     /// Starts an unconfirmed round for a new ballot. Round numbers continue across ballots.
     pub fn restart(&mut self, ballot: Ballot, probe: &impl Probe) {
         contract!(

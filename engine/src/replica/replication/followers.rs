@@ -13,6 +13,15 @@ use crate::replica::prelude::*;
 use crate::sorted::SortedDeque;
 use crate::status::{PeerHealth, PeerProgress};
 
+/// About this many heartbeats measure the lag of a successor.
+/// Fixed: it sets only the precision.
+const HEARTBEATS_KEPT: u64 = 8;
+
+/// The target of a transfer needs about as long as it lags, and then a part of that for its campaign.
+fn max_successor_lag(core: &Core<impl Probe>) -> Span {
+    Span(core.transfer_timeout().0 / 3 * 2)
+}
+
 /// The progress of each peer in the current leadership.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Followers {
@@ -21,8 +30,10 @@ pub(crate) struct Followers {
     unanswered: SortedDeque<NodeId, VecDeque<(Slot, u64)>>,
     /// For each peer at its limit, the slot from which on no accept was sent to it.
     withheld_from: SortedDeque<NodeId, Slot>,
-    /// The time of each peer's last heartbeat reply, and the commit index in it.
-    latest: SortedDeque<NodeId, (Mono, Slot)>,
+    /// The time of each peer's last heartbeat reply, and the commit index and the round in it.
+    latest: SortedDeque<NodeId, (Mono, Slot, u64)>,
+    /// The time, commit index and round of some recent heartbeats, oldest first.
+    heartbeats: VecDeque<(Mono, Slot, u64)>,
     /// The commit index that a peer must have reached to count as healthy. It is one to two maximum
     /// election timeouts old, because a peer under load never has the latest one.
     required: Slot,
@@ -43,10 +54,36 @@ impl Followers {
     pub fn reset(&mut self, now: Mono, core: &Core<impl Probe>) {
         let chosen_below = core.chosen_below();
         self.latest.clear();
+        self.heartbeats.clear();
         self.required = chosen_below;
         self.next_required = (chosen_below, now);
         self.unanswered.clear();
         self.withheld_from.clear();
+    }
+
+    /// Records the heartbeat of `round`.
+    pub fn on_heartbeat(&mut self, now: Mono, round: u64, core: &Core<impl Probe>) {
+        let max_lag = max_successor_lag(core);
+        if self
+            .heartbeats
+            .back()
+            .is_none_or(|last| (now - last.0).times(HEARTBEATS_KEPT) >= max_lag)
+        {
+            self.heartbeats.push_back((now, core.chosen_below(), round));
+        }
+        while self
+            .heartbeats
+            .get(1)
+            .is_some_and(|second| now - second.0 >= max_lag)
+        {
+            self.heartbeats.pop_front();
+        }
+    }
+
+    /// Whether `peer` lags so little that it can take over before a transfer times out.
+    pub fn is_close(&self, peer: NodeId) -> bool {
+        let latest = self.latest.get(peer).zip(self.heartbeats.front());
+        latest.is_some_and(|(reply, oldest)| reply.1 >= oldest.1 && reply.2 >= oldest.2)
     }
 
     /// Records a reply to the heartbeat of `round`, which followed the earlier accepts on the link.
@@ -59,7 +96,7 @@ impl Followers {
         core: &Core<impl Probe>,
     ) {
         self.release(peer, |(_, sent_in)| *sent_in < round);
-        self.latest.insert(peer, (now, chosen_below));
+        self.latest.insert(peer, (now, chosen_below, round));
         if now - self.next_required.1 >= core.config.election_max {
             self.required = self.next_required.0;
             self.next_required = (core.chosen_below(), now);
@@ -158,7 +195,7 @@ impl Followers {
     /// The last heartbeat reply of `peer`, if this replica leads.
     pub fn of(&self, now: Mono, peer: NodeId, core: &Core<impl Probe>) -> Option<PeerProgress> {
         core.leads()?;
-        let (at, commit_index) = *self.latest.get(peer)?;
+        let (at, commit_index, _) = *self.latest.get(peer)?;
         Some(PeerProgress {
             age: now - at,
             commit_index,

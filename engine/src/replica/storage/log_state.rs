@@ -1,23 +1,17 @@
-//! What a replica's log holds, and whether there is room for more.
+//! What a replica's log holds.
 //!
-//! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
-//!
-//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
-//! accepts for new slots, and all accepts while it lags. It still catches up, but in memory only: a
-//! snapshot then makes those slots durable. `shortage` has the exceptions for deletions.
-
-mod cleaning;
-mod superseded;
+//! While the log waits for a compaction, the replica still catches up, but in memory only. A snapshot then
+//! makes those slots durable.
 
 use synod_assert::{Limit, limit};
 
-use crate::log::store::SpaceLevel;
 use crate::outbox::Ack;
-use crate::replica::SLOW_DISK_TIMEOUTS;
 use crate::replica::prelude::*;
-use crate::replica::validate::SLOT_DISTANCE;
-use superseded::SupersededAccepts;
 
+/// The commit index is logged with the next record once the values below it have this many bytes. A boot
+/// finds those values unapplied, and the disk budget does not allow for many of them.
+/// Fixed: it is a sector.
+const COMMIT_RECORD_BYTES: u64 = 512;
 /// The commit index is logged with the next record once it has advanced by this many slots.
 const COMMIT_RECORD_INTERVAL: Limit<u64> = limit!("commit-record-interval", 8, 1..=64);
 
@@ -30,15 +24,8 @@ pub(crate) struct LogState {
     unlogged_below: Slot,
     /// The end of the accepts that were uncommitted at startup.
     startup_accepts_end: Slot,
-    /// While disk space is low: since when this replica leads although a quorum has room.
-    low_space_since: Option<Mono>,
-    /// Whether compaction cannot make room on the disk.
-    is_exhausted: bool,
-    /// Whether the disk has been exhausted since space became low.
-    was_exhausted: bool,
-    /// The end of the slots that the leader needs accepted despite the shortage.
-    backlog_below: Slot,
-    superseded: SupersededAccepts,
+    /// The bytes of the values that were applied since the commit index was last logged.
+    applied_bytes: u64,
 }
 
 impl LogState {
@@ -56,104 +43,15 @@ impl LogState {
         self.has_unlogged_values().then_some(self.unlogged_below)
     }
 
-    pub fn on_space(&mut self, now: Mono, level: SpaceLevel) {
-        self.low_space_since = (level == SpaceLevel::Low).then_some(now);
-        (self.backlog_below, self.was_exhausted) = (Slot(0), false);
-    }
-
-    pub const fn set_exhausted(&mut self, is_exhausted: bool) {
-        self.is_exhausted = is_exhausted;
-        self.was_exhausted |= is_exhausted;
-    }
-
-    pub const fn is_exhausted(&self) -> bool {
-        self.is_exhausted
-    }
-
-    /// Whether the log continues between the attempts to save a snapshot. A deletion ends the
-    /// exhaustion at once, but many more may be needed before the snapshot fits.
-    pub const fn needs_deletions(&self) -> bool {
-        self.is_exhausted || self.was_exhausted
-    }
-
-    pub const fn set_backlog(&mut self, below: Slot) {
-        self.backlog_below = below;
-    }
-
-    pub fn is_in_backlog(&self, slot: Slot) -> bool {
-        slot < self.backlog_below
-    }
-
-    /// Whether the replica takes no new commands for lack of disk space.
-    pub const fn is_low_on_space(&self) -> bool {
-        self.low_space_since.is_some()
-    }
-
     /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until
     /// a snapshot covers it, the log must not claim a higher commit index.
     pub fn has_unlogged_values(&self) -> bool {
         self.unlogged_below > self.logged_chosen
     }
 
-    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
-    /// that is ignored. If space is scarce, it takes only those below the highest accepted slot,
-    /// since the log cannot be compacted before they are chosen, and those that are `worthwhile`.
-    pub fn has_room_for(
-        &self,
-        slot: Slot,
-        worthwhile: impl FnOnce() -> bool,
-        core: &Core<impl Probe>,
-    ) -> bool {
-        let is_near = !SLOT_DISTANCE.is_exceeded_by(slot.since(core.chosen_below()));
-        let has_space = !self.is_low_on_space() || slot < core.acceptor.end() || worthwhile();
-        is_near && !core.is_backlog_full() && has_space
-    }
-
-    /// Whether this follower ignores the accepts of the leader of `ballot`, whose commit index is
-    /// `committed`, until it has caught up. Only catching up lets it compact its log, and that needs
-    /// no vote of its own. Further accepts could take the room for the snapshot, and for a boot.
-    ///
-    /// The leader's backlog is exempt: no quorum has room, and the snapshot with which this
-    /// follower could catch up may fit only after deletions that need its vote.
-    #[inline]
-    pub fn saves_space(
-        &self,
-        ballot: Ballot,
-        slot: Slot,
-        committed: Slot,
-        core: &Core<impl Probe>,
-    ) -> bool {
-        let next = core.chosen_below();
-        self.is_low_on_space()
-            && next < committed
-            && !self.is_in_backlog(slot)
-            && (core.acceptor.accepted(next)).is_none_or(|accept| accept.ballot != ballot)
-    }
-
-    /// Whether this leader has been short of space for so long that another replica should lead.
-    /// Only the time during which it `is_dispensable` counts.
-    pub fn leads_without_space(
-        &mut self,
-        now: Mono,
-        is_dispensable: bool,
-        core: &Core<impl Probe>,
-    ) -> bool {
-        let limit = core.config.election_max.times(SLOW_DISK_TIMEOUTS.get());
-        let Some(since) = &mut self.low_space_since else {
-            return false;
-        };
-        if core.leads().is_none() || !is_dispensable {
-            *since = now;
-        }
-        now - *since > limit
-    }
-
     /// Logs and stores a new accept, and queues `ack` until its record is durable.
     pub fn store(&mut self, ack: Ack, value: Value, core: &mut Core<impl Probe>, fx: &mut Effects) {
         let Ack { ballot, slot, .. } = ack;
-        if let Some(old) = core.acceptor.accepted(slot) {
-            self.superseded.add(&old.value);
-        }
         let record = Record::Vote {
             slot,
             ballot,
@@ -165,27 +63,27 @@ impl LogState {
         core.outbox.after_record(lsn, ack, &mut core.probe);
     }
 
-    /// Logs a chosen value, unless the slot's latest record holds it or disk space is low.
+    /// Logs a chosen value, unless the slot's latest record holds it. With `is_postponed`, only the next
+    /// snapshot makes the value durable.
     pub fn log_learned(
         &mut self,
-        slot: Slot,
-        value: &Value,
+        (slot, value): (Slot, &Value),
+        is_postponed: bool,
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
     ) {
         let accepted = core.acceptor.accepted(slot);
         let is_logged = accepted.is_some_and(|cast| cast.value == *value);
-        if !is_logged && self.is_low_on_space() {
-            self.skip_learned(slot);
+        if !is_logged && is_postponed {
+            self.unlogged_below = self.unlogged_below.max(slot.next());
         } else if !core.flip(Bug::LearnedValueOnlyInMemory, is_logged, accepted.is_some()) {
             let value = value.clone();
             self.append(Record::Learned { slot, value }, core, fx);
         }
     }
 
-    /// Records that the value chosen in `slot` is applied without a log record.
-    pub fn skip_learned(&mut self, slot: Slot) {
-        self.unlogged_below = self.unlogged_below.max(slot.next());
+    pub fn on_applied(&mut self, value: &Value) {
+        self.applied_bytes += value.0.len() as u64;
     }
 
     /// Appends `record` to the log, after a commit index record if that is due.
@@ -198,7 +96,8 @@ impl LogState {
             "the commit index {chosen} is below the logged commit index {}",
             self.logged_chosen
         );
-        if COMMIT_RECORD_INTERVAL.is_reached_by(chosen.since(self.logged_chosen)) {
+        let is_large = self.applied_bytes >= COMMIT_RECORD_BYTES && chosen > self.logged_chosen;
+        if is_large || COMMIT_RECORD_INTERVAL.is_reached_by(chosen.since(self.logged_chosen)) {
             self.log_commit(chosen, core, fx);
         }
         fx.records.push(record);
@@ -211,7 +110,7 @@ impl LogState {
         if self.has_unlogged_values() {
             return;
         }
-        self.logged_chosen = chosen;
+        (self.logged_chosen, self.applied_bytes) = (chosen, 0);
         core.outbox.append();
         let slot = core.flip_to_target(Bug::HintFromHeardCommitPoint, chosen);
         let end = core.learner.chosen_end().max(core.acceptor.end());

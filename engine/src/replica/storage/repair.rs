@@ -20,7 +20,6 @@
 //! The principle that a lost accept is unknown rather than absent is from Alagappan et al.,
 //! *Protocol-Aware Recovery for Consensus-Based Storage*, FAST '18.
 
-use super::log_state::LogState;
 use crate::replica::election::ballots::Ballots;
 use crate::replica::membership::eras::Eras;
 use crate::replica::prelude::*;
@@ -69,14 +68,13 @@ impl Repair {
     pub fn begin(
         &mut self,
         chosen: Option<Slot>,
-        log: &mut LogState,
         eras: &Eras,
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
     ) {
         let is_open = core.acceptor.end().max(core.learner.chosen_end()) > core.chosen_below();
         let rewrites = core.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
-        let last = rewrites.then(|| log.rewrite(core, fx)).flatten();
+        let last = rewrites.then(|| copy_open_slots(core, fx)).flatten();
         self.state = Some(RepairState {
             max_lost_ballot: core.promised(),
             target: chosen.map(|below| (Ballot::ZERO, below)),
@@ -160,6 +158,30 @@ impl Repair {
             core.probe.fact(|| Fact::Repaired { ballot, below });
         }
     }
+}
+
+/// Appends the records of all unapplied slots again. Returns the last record, if there are any.
+fn copy_open_slots(core: &mut Core<impl Probe>, fx: &mut Effects) -> Option<Lsn> {
+    // Write the accepts in ballot order, as they were made. Include those of slots that are
+    // chosen out of order, because a promise reports a slot only if the slot has an accept.
+    let mut votes: Vec<_> = core.acceptor.accepts_from(Slot(0)).collect();
+    votes.sort_by_key(|(_, cast)| cast.ballot);
+    let votes = votes.into_iter().map(|(slot, cast)| Record::Vote {
+        slot,
+        ballot: cast.ballot,
+        value: cast.value.clone(),
+    });
+    let learned = core.learner.all_unreleased();
+    let learned = learned.map(|(slot, value)| Record::Learned {
+        slot,
+        value: value.clone(),
+    });
+    let mut last = None;
+    for record in votes.chain(learned) {
+        last = Some(core.outbox.append());
+        fx.records.push(record);
+    }
+    last
 }
 
 #[cfg(test)]

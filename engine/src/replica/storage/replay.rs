@@ -1,6 +1,5 @@
 //! Reads the records of a recovered log.
 
-use super::log_state::LogState;
 use crate::replica::injected::bug_replay_keeps_first_record;
 use crate::replica::prelude::*;
 use crate::roles::acceptor::AcceptedValue;
@@ -21,7 +20,6 @@ pub(crate) fn latest_records(
     records: Vec<Record>,
     start: Slot,
     hint: Slot,
-    log: &mut LogState,
     core: &mut Core<impl Probe>,
 ) -> LogContent {
     // Below `hint`, the latest record of each slot has the chosen value. From `hint` on, only
@@ -45,9 +43,6 @@ pub(crate) fn latest_records(
                 // An accept after a `Learned` record means that a rewrite was interrupted. The
                 // value must be learned and logged again before a commit index covers the slot.
                 learned.remove(slot);
-                if let Some(old) = accepts.get(slot) {
-                    log.on_superseded_record(&old.value, core.config.block_bytes);
-                }
                 let lsn = Lsn(0);
                 accepts.insert(slot, AcceptedValue { ballot, value, lsn });
             }

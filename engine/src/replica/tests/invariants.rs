@@ -282,7 +282,12 @@ fn read_left_in_an_unconfirmed_round_fails_an_assertion() {
 fn installing_a_stale_snapshot_fails_an_assertion() {
     check_after(|replica| {
         let state = replica.executor.clone();
-        replica.install_snapshot(NOW, state.applied_below(), state, &mut Effects::default());
+        replica.install_snapshot(
+            NOW,
+            state.save(&mut ()).id(),
+            state,
+            &mut Effects::default(),
+        );
     });
 }
 
@@ -300,16 +305,4 @@ fn reporting_a_future_session_as_gone_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::UnknownSessionIsGone), Slot(0));
     let write = write_request(SessionId::at(first_in(Slot(5))), 0, &[]);
     replica.on_request(CLOCKS, ClientAddr(1), write, &mut fx);
-}
-
-#[test]
-#[should_panic(expected = "contract RoomNeedsFlowControl")]
-fn wanting_room_without_a_store_fails_an_assertion() {
-    check_after(|replica| replica.want_room(NOW, 1));
-}
-
-#[test]
-#[should_panic(expected = "contract RequestedRoomIsWanted")]
-fn requesting_unwanted_room_fails_an_assertion() {
-    check_after(|replica| replica.request_room(NOW, 1));
 }

@@ -1,27 +1,69 @@
-//! Tests of a replica whose disk is nearly full.
+//! Tests of a follower whose room is nearly used up.
 
 use super::*;
-use crate::log::store::SpaceLevel;
+use crate::codec::command::BatchBuilder;
+use crate::ids::{Sequence, SessionId};
+use crate::log::store::SpaceReport;
 
-/// Returns whether a follower that holds `held`, and is low on space, accepts slot 5 from a leader
-/// whose commit index is `committed`.
-fn accepts_when_low(held: &[u64], committed: u64) -> bool {
+const LEADER: NodeId = NodeId(1);
+
+fn follower_with(room: u64) -> (TestReplica, Effects) {
     let (mut replica, mut fx) = replica(None);
-    let (leader, ballot) = (NodeId(1), Ballot::ZERO.next_for(NodeId(1)));
-    promise_durably(&mut replica.core, ballot);
-    for slot in held.iter().copied().map(Slot) {
-        replica.on_accept(NOW, leader, ballot, slot, Value::noop(), Slot(0), &mut fx);
-    }
-    replica.on_space(NOW, SpaceLevel::Low, &mut fx);
-    let (value, committed) = (Value::noop(), Slot(committed));
-    replica.on_accept(NOW, leader, ballot, Slot(5), value, committed, &mut fx);
-    replica.core.acceptor.accepted(Slot(5)).is_some()
+    promise_durably(&mut replica.core, Ballot::ZERO.next_for(LEADER));
+    replica.use_budget();
+    let report = SpaceReport {
+        room,
+        is_final: true,
+        ..SpaceReport::default()
+    };
+    replica.on_space(NOW, report, &mut fx);
+    (replica, fx)
+}
+
+/// Sends an accept of `operation` at `now`, and returns whether the follower holds it.
+fn takes(
+    (replica, fx): &mut (TestReplica, Effects),
+    now: Mono,
+    slot: u64,
+    operation: Operation<'_>,
+) -> bool {
+    let (ballot, mut batch) = (Ballot::ZERO.next_for(LEADER), BatchBuilder::default());
+    batch.push_apply(
+        SessionId(1),
+        Sequence(slot),
+        Sequence(0),
+        &encoded(operation),
+    );
+    replica.on_accept(now, LEADER, ballot, Slot(slot), batch.finish(), Slot(0), fx);
+    replica.core.acceptor.accepted(Slot(slot)).is_some()
+}
+
+const PUT: Operation<'_> = Operation::Put {
+    key: b"k",
+    value: &[0; 2500],
+};
+
+#[test]
+fn follower_declines_writes_beyond_its_room_but_takes_deletions() {
+    let follower = &mut follower_with(50_000);
+    let taken = (1..10).filter(|slot| takes(follower, NOW, *slot, PUT));
+    assert_eq!(Vec::from_iter(taken), [1, 2, 3]);
+    assert!(takes(follower, NOW, 10, Operation::Delete { key: b"k" }));
 }
 
 #[test]
-fn follower_fills_holes_only_while_it_does_not_lag() {
-    assert!(accepts_when_low(&[9], 0));
-    assert!(accepts_when_low(&[0, 9], 1), "it has the committed value");
-    assert!(!accepts_when_low(&[9], 1), "it must catch up");
-    assert!(!accepts_when_low(&[4], 0), "the slot is new");
+fn declined_write_is_taken_once_the_leader_has_waited_for_it() {
+    let follower = &mut follower_with(12_000);
+    assert!(!takes(follower, NOW, 2, PUT));
+    assert!(
+        !takes(follower, NOW, 1, PUT),
+        "the accept was only overtaken"
+    );
+    let later = NOW + follower.0.core.config.retransmit;
+    assert!(takes(follower, later, 2, PUT));
+    assert!(!takes(follower, later, 1, PUT), "both exceed the room");
+    assert!(
+        takes(follower, later, 0, PUT),
+        "no later slot keeps the first one out"
+    );
 }

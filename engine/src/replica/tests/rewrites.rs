@@ -1,57 +1,16 @@
-//! Tests of log cleaning, which rewrites the uncommitted slots when many accepts are superseded.
+//! Tests of a boot from a log whose open records a compaction has copied.
 
 use super::*;
-use crate::effects::LogRewrite;
 
-/// Durably accepts slots 1 and 2 at a peer's next ballot, and clears the records of those accepts
-/// from `fx`.
-fn accept_at_next_ballot(replica: &mut TestReplica, fx: &mut Effects) -> Ballot {
-    let ballot = replica.core.acceptor.promised().next_for(NodeId(1));
-    let core = &mut replica.core;
-    promise(core, ballot);
-    core.outbox.on_promise_durable(ballot, &mut core.probe);
-    for slot in [Slot(1), Slot(2)] {
-        replica.on_accept(NOW, ballot.node, ballot, slot, Value::noop(), Slot(0), fx);
-    }
-    fx.records.clear();
-    durable(replica, fx);
-    ballot
-}
-
-fn durable(replica: &mut TestReplica, fx: &mut Effects) {
-    let last = replica.core.outbox.append();
-    replica.on_durable(CLOCKS, last, fx);
-}
-
-#[test]
-fn eight_segments_of_superseded_accepts_trigger_a_rewrite_and_a_snapshot() {
-    let (mut replica, mut fx) = replica(None);
-    replica.core.config.segment_bytes = replica.core.config.block_bytes;
-    for _ in 0..9 {
-        accept_at_next_ballot(&mut replica, &mut fx);
-        assert_eq!(fx.rewritten, None);
-    }
-    let ballot = accept_at_next_ballot(&mut replica, &mut fx);
-    let vote = |slot| vote_record(Slot(slot), ballot, Value::noop());
-    assert_eq!(fx.records, [vote(1), vote(2)]);
-    let Some(LogRewrite { from, last }) = fx.rewritten.take() else {
-        panic!("the rewrite is not reported");
-    };
-    assert_eq!(from, Slot(0));
-    replica.on_durable(CLOCKS, Lsn(last.0 - 1), &mut fx);
-    assert_eq!(fx.snapshot, None, "the rewrite is not durable yet");
-    replica.on_durable(CLOCKS, last, &mut fx);
-    assert!(fx.snapshot.is_some() && fx.rewritten.is_none());
-}
-
-/// Returns the rewrite of a replica that accepted slots 1 and 2, then learned another value for 2.
+/// Returns the copy of a replica that accepted slots 1 and 2, then learned another value for 2.
 fn rewrite_with_superseded_accept() -> (Ballot, Vec<Record>) {
-    let (mut replica, mut fx) = replica(None);
-    let ballot = accept_at_next_ballot(&mut replica, &mut fx);
-    replica.learn(NOW, Slot(2), Value([1].into()), &mut fx);
-    fx.records.clear();
-    replica.clean_log(&mut fx);
-    (ballot, fx.records)
+    let ballot = Ballot::ZERO.next_for(NodeId(1));
+    let vote = |slot| vote_record(Slot(slot), ballot, Value::noop());
+    let (slot, value) = (Slot(2), Value([1].into()));
+    (
+        ballot,
+        vec![vote(1), vote(2), Record::Learned { slot, value }],
+    )
 }
 
 #[test]

@@ -129,7 +129,12 @@ fn replacing_a_snapshot_in_progress_fails_an_assertion() {
 #[should_panic(expected = "contract NoInstallDuringSnapshotWrite")]
 fn installing_during_a_snapshot_write_fails_an_assertion() {
     let (mut replica, mut fx) = saving();
-    replica.install_snapshot(NOW, Slot(9), replica.executor.clone(), &mut fx);
+    replica.install_snapshot(
+        NOW,
+        Snapshot::new(Slot(9), Vec::new()).id(),
+        replica.executor.clone(),
+        &mut fx,
+    );
 }
 
 #[test]
@@ -261,7 +266,7 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
         replica.snapshots.retain(snapshot.id(), Some(snapshot));
     }
     replica.core.chosen_log.restart(Slot(8));
-    replica.on_catch_up(NodeId(1), Slot(4), &mut fx);
+    replica.on_catch_up(NOW, NodeId(1), Slot(4), &mut fx);
     let [(_, Message::SnapshotPart { below, .. })] = &fx.sends[..] else {
         panic!("{:?}", fx.sends);
     };

@@ -41,9 +41,11 @@ use crate::streaming::StreamingStateMachine;
 /// The first number of a snapshot that holds a membership.
 const HAS_MEMBERSHIP: u64 = 1 << 63;
 /// The minimum size of a serialised session, in bytes.
-const MIN_SESSION_BYTES: usize = 3 * 8 + 1 + 4;
+pub(super) const MIN_SESSION_BYTES: usize = 3 * 8 + 1 + 4;
+/// The size of an unused session's registration, in bytes.
+pub(super) const REGISTRATION_BYTES: usize = 1 + 3 * 8;
 /// The minimum size of a serialised reply, in bytes.
-const MIN_REPLY_BYTES: usize = 2 * 8 + 2 + 4;
+pub(super) const MIN_REPLY_BYTES: usize = 2 * 8 + 2 + 4;
 
 /// A point-in-time copy of the executor's state that is being serialised. `C` is the state
 /// machine's [checkpoint](StreamingStateMachine::Checkpoint).
@@ -212,7 +214,14 @@ impl<M: StreamingStateMachine> Executor<M> {
         self.lru = head.lru;
         self.unused = head.unused;
         self.session_digest_sum = head.session_digest_sum;
+        self.session_bytes = head.session_bytes;
         self.applied_below = head.applied_below;
+    }
+
+    /// Returns the length of the [head](Self::head). Of a membership, only the application's data counts.
+    pub(crate) fn head_bytes(&self) -> u64 {
+        let data = self.membership.as_ref().map_or(0, |it| it.data.len());
+        (8 + 4 + data) as u64 + self.session_bytes
     }
 
     /// Serialises the membership, the applied index `below` and the sessions.
@@ -285,6 +294,7 @@ impl Executor<()> {
         Ok(Self {
             machine: (),
             session_digest_sum: digests.fold(0, u64::wrapping_add),
+            session_bytes: sessions.values().map(Session::saved_bytes).sum(),
             lru: SessionLru::of(
                 sessions
                     .iter()

@@ -32,14 +32,12 @@ impl Proposer {
     /// Starts phase 2 at `ballot` without phase 1, with `next` as the first free slot. This is
     /// unsafe for the protocol: only injected bugs and tests use it.
     pub fn lead_without_phase1(&mut self, ballot: Ballot, next: Slot) {
-        let bytes_in_flight = self.bytes_in_flight();
         let in_flight = match std::mem::take(&mut self.phase) {
             Phase::Leading(lead) => lead.in_flight,
             _ => SortedDeque::new(),
         };
         self.phase = Phase::Leading(Phase2State {
             in_flight,
-            bytes_in_flight,
             ..Phase2State::new(ballot, next, self.resend)
         });
     }

@@ -30,18 +30,6 @@ impl Proposer {
         Ok(())
     }
 
-    /// Removes and returns the queued commands that are `unwanted`.
-    pub(crate) fn withdraw(
-        &mut self,
-        unwanted: impl Fn(&QueuedCommand) -> bool,
-    ) -> Vec<QueuedCommand> {
-        let (withdrawn, kept): (Vec<_>, Vec<_>) = self.queue.drain(..).partition(unwanted);
-        self.queue.extend(kept);
-        self.prepared_bytes = 0;
-        self.queued_bytes -= withdrawn.iter().map(QueuedCommand::size).sum::<usize>();
-        withdrawn
-    }
-
     /// The number of queued commands.
     #[must_use]
     pub fn queued(&self) -> usize {
@@ -56,6 +44,17 @@ impl Proposer {
 
     /// Dequeues the next batch and returns it with its slot, if it is due and the window has room.
     pub fn batch<P: Probe>(&mut self, now: Mono, probe: &mut P) -> Option<(Slot, Value)> {
+        self.batch_while(now, |_| true, probe)
+    }
+
+    /// Like [`batch`](Self::batch). The batch ends before the first command that `fits` rejects.
+    #[inline]
+    pub(crate) fn batch_while<P: Probe>(
+        &mut self,
+        now: Mono,
+        mut fits: impl FnMut(&QueuedCommand) -> bool,
+        probe: &mut P,
+    ) -> Option<(Slot, Value)> {
         let Phase::Leading(lead) = &self.phase else {
             return None;
         };
@@ -68,17 +67,19 @@ impl Proposer {
             "the leader's next free slot {slot} at ballot {} is not above all proposals in flight",
             lead.ballot
         );
-        if !self.has_free_slot() || !self.batch_is_due(now) || self.blocked_bytes().is_some() {
+        if !self.has_free_slot() || !self.batch_is_due(now) || self.is_held {
             return None;
         }
-        let most_bytes = self.batch.1.min(self.free_bytes());
         let waited = self.queue.len();
         let most = self.next_batch_limit();
         let (mut count, mut bytes) = (0, 0);
         while let Some(command) = self.queue.front() {
             bytes += command.size();
-            if count == most || (count > 0 && bytes > most_bytes) {
+            if count == most || (count > 0 && bytes > self.batch.1) {
                 self.bug_batch_drops_overflow(count, probe);
+                break;
+            }
+            if !fits(command) {
                 break;
             }
             encode(command, self.me, &mut self.builder);
@@ -93,7 +94,7 @@ impl Proposer {
             "{left} commands were dequeued for slot {slot}, but its batch holds {}",
             self.builder.len()
         );
-        Some((slot, self.builder.finish()))
+        (count > 0).then(|| (slot, self.builder.finish()))
     }
 
     /// Returns the commands of the next batch, if it is due and its slot is `slot`.
@@ -102,8 +103,7 @@ impl Proposer {
         slot: Slot,
         now: Mono,
     ) -> impl Iterator<Item = &QueuedCommand> {
-        let is_next =
-            self.next() == Some(slot) && self.has_free_slot() && self.blocked_bytes().is_none();
+        let is_next = self.next() == Some(slot) && self.has_free_slot() && !self.is_held;
         let most = if is_next && self.batch_is_due(now) {
             self.next_batch_limit()
         } else {
@@ -116,19 +116,6 @@ impl Proposer {
         })
     }
 
-    #[inline]
-    const fn free_bytes(&self) -> usize {
-        self.max_bytes.saturating_sub(self.bytes_in_flight())
-    }
-
-    /// The size of the first queued command, if only [`max_bytes`](Self::max_bytes) keeps it out of
-    /// the window.
-    #[inline]
-    pub(crate) fn blocked_bytes(&self) -> Option<usize> {
-        let bytes = self.queue.front()?.size().max(self.prepared_bytes);
-        (bytes > self.free_bytes() && self.has_free_slot()).then_some(bytes)
-    }
-
     pub(crate) fn commands(&self) -> impl Iterator<Item = &QueuedCommand> {
         self.queue.iter()
     }
@@ -136,7 +123,6 @@ impl Proposer {
     /// Dequeues the first `count` commands.
     pub(crate) fn take(&mut self, count: usize) -> Vec<QueuedCommand> {
         let taken: Vec<_> = self.queue.drain(..count).collect();
-        self.prepared_bytes = 0;
         self.queued_bytes -= taken.iter().map(QueuedCommand::size).sum::<usize>();
         taken
     }

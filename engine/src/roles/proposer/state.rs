@@ -48,6 +48,12 @@ pub struct QueuedCommand {
 pub(crate) const COMMAND_HEADER_BYTES: usize = 32;
 
 impl QueuedCommand {
+    /// The operation, or `None` for a registration.
+    #[inline]
+    pub(crate) fn bytes(&self) -> Option<&[u8]> {
+        self.operation.as_ref().map(|(_, bytes)| &**bytes)
+    }
+
     /// An upper bound on the command's encoded length in a batch, in bytes.
     pub(super) fn size(&self) -> usize {
         COMMAND_HEADER_BYTES + self.operation.as_ref().map_or(0, |(_, bytes)| bytes.len())
@@ -173,8 +179,6 @@ pub struct Phase2State {
     /// Whether a stop ends the proposals, so that no slot from `next` on may be used.
     pub(super) is_stopped: bool,
     pub(super) in_flight: SortedDeque<Slot, Proposal>,
-    /// The sum of the lengths of the values in `in_flight`.
-    pub(super) bytes_in_flight: usize,
     /// The retransmission timeout of a new accept.
     pub(super) retransmit_timeout: Span,
     /// No retransmission is due before this time.
@@ -195,7 +199,6 @@ impl Phase2State {
             next,
             is_stopped: false,
             in_flight: SortedDeque::new(),
-            bytes_in_flight: 0,
             retransmit_timeout: pace,
             resend_at: Mono(0),
             round: 0,

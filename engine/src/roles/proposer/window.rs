@@ -50,6 +50,15 @@ impl Proposer {
         self.is_too_far_ahead = matches!(&self.phase, Phase::Leading(lead) if lead.recovered.front().map_or(lead.next, |(slot, _)| *slot) > last);
     }
 
+    /// The next value recovered in phase 1.
+    #[inline]
+    pub(crate) fn peek_recovered(&self) -> Option<(Slot, &Value)> {
+        match &self.phase {
+            Phase::Leading(lead) => lead.recovered.front().map(|(slot, value)| (*slot, value)),
+            _ => None,
+        }
+    }
+
     /// Dequeues the next value recovered in phase 1, if the window has room.
     pub fn next_recovered(&mut self) -> Option<(Slot, Value)> {
         let places = self.window_size();
@@ -67,14 +76,6 @@ impl Proposer {
         !self.is_too_far_ahead
             && matches!(&self.phase, Phase::Leading(lead)
             if lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size()))
-    }
-
-    #[inline]
-    pub(crate) const fn bytes_in_flight(&self) -> usize {
-        match &self.phase {
-            Phase::Leading(lead) => lead.bytes_in_flight,
-            _ => 0,
-        }
     }
 
     /// The first slot without a proposal, if this replica is the leader.
@@ -109,7 +110,6 @@ impl Proposer {
             } else {
                 lead.resend_at.min(resend_at)
             };
-            lead.bytes_in_flight += value.0.len();
             let proposal = Proposal {
                 value,
                 since: now,
@@ -150,7 +150,6 @@ impl Proposer {
     pub fn on_chosen(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
             if let Some(chosen) = lead.in_flight.remove(slot) {
-                lead.bytes_in_flight -= chosen.value.0.len();
                 let took = now - chosen.sent;
                 let timeout = took.twice().clamp(self.resend, self.resend_max);
                 if chosen.sent == chosen.since {

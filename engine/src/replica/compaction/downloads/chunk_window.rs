@@ -1,28 +1,18 @@
 //! The window of snapshot chunks that a download keeps in flight.
-//!
-//! Heartbeats queue behind the chunks on a link, so the window follows the round-trip time and not
-//! the losses. It starts at one chunk, grows by one with each chunk that arrives, and is cut to the
-//! number of chunks that the link delivers within a given delay.
 
 use std::collections::BTreeMap;
 
-use synod_assert::{Limit, limit};
 use synod_port::files::Bytes;
 
 use crate::bugs::Bug;
 use crate::probe::Probe;
+use crate::replica::window_size::{MAX_REQUESTS, WindowSize};
 use crate::time::{Mono, Span};
-
-/// The most chunks that are requested or buffered.
-pub(super) const MAX_WINDOW_CHUNKS: Limit<u64> = limit!("download-window-chunks", 16, 1..=4);
-/// The most bytes in the window, unless one chunk is larger.
-const MAX_WINDOW_BYTES: Limit<u64> = limit!("download-window-bytes", 1 << 20, 1..=4096);
 
 /// The chunks beyond the received prefix of a snapshot.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct ChunkWindow {
-    /// The number of chunks to keep in flight. At least 1.
-    size: u64,
+    size: WindowSize,
     /// The length of the sender's chunks, which its configuration decides. At least 1.
     chunk_bytes: u64,
     /// By offset. A repeated request has no entry, because its round-trip time would be ambiguous.
@@ -43,7 +33,7 @@ enum Chunk {
 impl Default for ChunkWindow {
     fn default() -> Self {
         Self {
-            size: 1,
+            size: WindowSize::default(),
             chunk_bytes: 1,
             chunks: BTreeMap::new(),
         }
@@ -51,8 +41,8 @@ impl Default for ChunkWindow {
 }
 
 impl ChunkWindow {
-    /// Handles the chunk that continues the received prefix, and adapts the window so that a round
-    /// trip takes at most `max_delay`.
+    /// Handles the chunk that continues the received prefix, and adapts the window so that chunks queue for at
+    /// most `max_delay`. Returns the round-trip time, if it is known.
     pub(super) fn on_next_chunk(
         &mut self,
         offset: u64,
@@ -60,22 +50,31 @@ impl ChunkWindow {
         now: Mono,
         max_delay: Span,
         probe: &mut impl Probe,
-    ) {
+    ) -> Option<Span> {
         self.chunk_bytes = (bytes.len() as u64).max(1);
-        let Some(Chunk::Requested { at, position }) = self.chunks.remove(&offset) else {
-            return;
+        let Chunk::Requested { at, position } = self.chunks.remove(&offset)? else {
+            return None;
         };
-        let delivered = position.saturating_mul(max_delay.0) / (now - at).0.max(1);
-        let is_slow = probe.flip(Bug::ChunkWindowIgnoresDelay, delivered <= self.size, false);
-        let size = if is_slow { delivered } else { self.size + 1 };
-        let bytes = MAX_WINDOW_BYTES.cap(size.saturating_mul(self.chunk_bytes));
-        self.size = MAX_WINDOW_CHUNKS.cap(bytes / self.chunk_bytes).max(1);
+        self.size
+            .on_reply((position, now - at), self.chunk_bytes, max_delay, probe);
+        Some(now - at)
     }
 
     /// Buffers a chunk that arrived before an earlier one, if it was requested.
-    pub(super) fn on_early_chunk(&mut self, offset: u64, bytes: &Bytes) {
-        if let Some(chunk) = self.chunks.get_mut(&offset) {
-            *chunk = Chunk::Early(bytes.clone());
+    pub(super) fn on_early_chunk(
+        &mut self,
+        offset: u64,
+        bytes: &Bytes,
+        now: Mono,
+        max_delay: Span,
+        probe: &mut impl Probe,
+    ) {
+        if let Some(chunk) = self.chunks.get_mut(&offset)
+            && let Chunk::Requested { at, position } =
+                std::mem::replace(chunk, Chunk::Early(bytes.clone()))
+        {
+            self.size
+                .on_reply((position, now - at), self.chunk_bytes, max_delay, probe);
         }
     }
 
@@ -97,10 +96,10 @@ impl ChunkWindow {
     pub(super) fn fill(&mut self, received: u64, length: u64, now: Mono) -> Vec<u64> {
         self.chunks.retain(|offset, _| *offset >= received);
         let mut offsets = Vec::new();
-        for position in 1..=self.size {
+        for position in 1..=self.size.get() {
             let offset = received + (position - 1) * self.chunk_bytes;
             // Chunks of another length, from an earlier source, may fill the window.
-            let is_full = position > 1 && self.len() >= MAX_WINDOW_CHUNKS.get();
+            let is_full = position > 1 && self.len() >= MAX_REQUESTS.get();
             if offset < length && !is_full && !self.chunks.contains_key(&offset) {
                 let chunk = Chunk::Requested { at: now, position };
                 self.chunks.insert(offset, chunk);
@@ -112,7 +111,7 @@ impl ChunkWindow {
 
     /// Gives up the requests in flight after a timeout, and shrinks the window to one chunk.
     pub(super) fn restart(&mut self) {
-        self.size = 1;
+        self.size.restart();
         self.chunks
             .retain(|_, chunk| matches!(chunk, Chunk::Early(_)));
     }
@@ -152,22 +151,27 @@ mod tests {
             window.on_next_chunk(offset, &bytes, Mono(now), MAX_DELAY, &mut ());
             let offsets = window.fill(offset + 10, 2_000, Mono(now));
             in_flight.extend(offsets.into_iter().map(|offset| (offset, now)));
-            assert!(window.len() <= MAX_WINDOW_CHUNKS.get());
+            assert!(window.len() <= MAX_REQUESTS.get());
         }
         (now, longest)
     }
 
     #[test]
     fn window_hides_the_latency_of_a_fast_link() {
-        let (total, _) = transfer(20, 1);
-        assert!(total < 200 * 21 / 10, "{total}");
+        for latency in [20, 200, 2000] {
+            let (total, _) = transfer(latency, 1);
+            assert!(total < 200 + 10 * latency, "{total}");
+        }
     }
 
     #[test]
     fn window_keeps_the_queue_of_a_narrow_link_short() {
         for per_chunk in [10, 30, 60, 150] {
             let (_, longest) = transfer(1, per_chunk);
-            assert!(longest <= MAX_DELAY.0.max(per_chunk + 1), "{longest}");
+            assert!(
+                longest <= 1 + per_chunk + MAX_DELAY.0.max(per_chunk),
+                "{longest}"
+            );
         }
     }
 
@@ -179,7 +183,7 @@ mod tests {
             window.fill(offset + 10, 100, Mono(0));
         }
         for offset in [30, 40] {
-            window.on_early_chunk(offset, &bytes);
+            window.on_early_chunk(offset, &bytes, Mono(0), MAX_DELAY, &mut ());
         }
         window.restart();
         let taken = [20, 30, 40].map(|received| window.take_early(received, &mut ()));

@@ -21,6 +21,7 @@ const WRITE_AHEAD_BYTES: usize = 2 * GROUP_BYTES;
 #[derive(Clone, Hash, Debug)]
 pub(super) struct SnapshotWrite<M, C> {
     pub(super) frozen: FrozenState<C>,
+    pub(super) expected_length: u64,
     /// Whether the state came from a peer.
     pub(super) is_fetched: bool,
     /// The state in the snapshot, if it was fetched or `check` has loaded it.
@@ -35,9 +36,10 @@ pub(super) struct SnapshotWrite<M, C> {
 
 impl<M, C> SnapshotWrite<M, C> {
     /// Returns the write of a snapshot of the applied state.
-    pub(super) const fn local(frozen: FrozenState<C>) -> Self {
+    pub(super) const fn local(frozen: FrozenState<C>, expected_length: u64) -> Self {
         Self {
             frozen,
+            expected_length,
             is_fetched: false,
             loaded: None,
             check: None,
@@ -65,8 +67,8 @@ impl<M, C> SnapshotWrite<M, C> {
 
 impl<M: StreamingStateMachine> SnapshotWrite<M, M::Checkpoint> {
     /// Returns the write of the state that was loaded from a peer's snapshot.
-    pub(super) fn fetched(loaded: Executor<M>, probe: &mut impl Probe) -> Self {
-        let mut write = Self::local(loaded.freeze(probe));
+    pub(super) fn fetched(loaded: Executor<M>, length: u64, probe: &mut impl Probe) -> Self {
+        let mut write = Self::local(loaded.freeze(probe), length);
         (write.is_fetched, write.loaded) = (true, Some(loaded));
         write
     }
