@@ -132,7 +132,12 @@ impl Files {
                 file,
                 offset,
                 ref data,
-            } => self.file(file)?.write_all_at(data, offset)?,
+            } => {
+                let (is_ballast, file) = (file.as_str().starts_with("reserve-"), self.file(file)?);
+                if !(is_ballast && allocate(&file, offset, data.len() as u64)?) {
+                    file.write_all_at(data, offset)?;
+                }
+            }
             DiskOp::Truncate { file, length } => set_length(&*self.file(file)?, length)?,
             DiskOp::Rename { from, to } => {
                 self.vital.remove(from);
@@ -196,6 +201,21 @@ impl Files {
     fn path(&self, file: FileName) -> PathBuf {
         self.dir.path().join(file.as_str())
     }
+}
+
+/// Takes the space for zeros that nobody reads, without writing them. Returns whether the file system can do that.
+#[cfg(target_os = "linux")]
+fn allocate(file: &File, offset: u64, length: u64) -> io::Result<bool> {
+    match rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), offset, length) {
+        Ok(()) => Ok(true),
+        Err(error @ (Errno::NOSPC | Errno::DQUOT)) => Err(error.into()),
+        Err(_) => Ok(false),
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn allocate(_: &File, _: u64, _: u64) -> io::Result<bool> {
+    Ok(false)
 }
 
 /// Grows a file by writing zeros. After `fallocate`, each fsync of the log would also have to

@@ -207,6 +207,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 self.operator.on_recovered(&self.node);
                 return Ok(member);
             }
+            self.on_notifications();
             tokio::select! {
                 Some(completion) = self.inboxes.disk.recv() => self.on_disk(clock::now(), completion)?,
                 () = alarm.ring(self.node.deadline()) => self.step(clock::now(), Input::Deadline),
@@ -506,7 +507,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
 
     fn on_notifications(&mut self) {
         for notification in std::mem::take(&mut self.router.notifications) {
-            log(&notification);
+            log(&notification, self.node.member_id().is_none());
             if matches!(notification, Notification::MembershipChanged { .. }) {
                 self.adopt_membership();
             }
@@ -544,7 +545,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     }
 }
 
-fn log(notification: &Notification) {
+fn log(notification: &Notification, is_booting: bool) {
     use tracing::{debug, info, warn};
     match notification {
         Notification::Leading(ballot) => info!("leading at ballot {ballot}"),
@@ -560,8 +561,13 @@ fn log(notification: &Notification) {
         Notification::SnapshotSaved { below } => {
             info!("saved a snapshot at applied index {below}")
         }
+        Notification::SpaceLow if is_booting => {
+            warn!("the disk is full, so the boot waits for space")
+        }
         Notification::SpaceLow => {
-            warn!("the disk or the ring is full, so the node takes only commands that free space")
+            warn!(
+                "the disk is full or the disk budget is used up, so the node takes no commands that grow the state"
+            )
         }
         Notification::SpaceRestored => info!("the node has room for new commands again"),
         Notification::RepairStarted => {
