@@ -1,17 +1,18 @@
 //! The HTTP port: `/metrics` for Prometheus, and `/ready` for load balancers.
 
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
-use synod_host::net::{Incoming, Listener, accept_forever};
-use synod_host::{HostHandle, NodeStatus};
+use synod_host::net::{Incoming, Listener, Tcp, Transport, accept_forever};
+use synod_host::{Address, HostHandle, NodeStatus};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::task::JoinHandle;
 
 use crate::memory::Usage;
 use crate::resp::RespServer;
@@ -24,18 +25,66 @@ const EXCHANGE: Duration = Duration::from_secs(3);
 const TEXT: &str = "text/plain; charset=utf-8";
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-pub(crate) async fn accept(listener: Box<dyn Listener>, host: HostHandle, resp: Arc<RespServer>) {
+/// A running node, or `None` for one whose boot waits for disk space.
+type Served = Option<(HostHandle, Arc<RespServer>)>;
+
+/// Serves the port while a boot waits for disk space. Otherwise the port opens after the boot.
+#[derive(Clone)]
+pub(crate) struct BootPort(Arc<Mutex<BootState>>);
+
+enum BootState {
+    Closed(Address),
+    Open(JoinHandle<()>),
+    Done,
+}
+
+impl BootPort {
+    pub(crate) fn new(address: Option<Address>) -> Self {
+        Self(Arc::new(Mutex::new(
+            address.map_or(BootState::Done, BootState::Closed),
+        )))
+    }
+
+    fn state(&self) -> MutexGuard<'_, BootState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Opens the port, unless the boot has ended. The caller must be on the node's runtime.
+    pub(crate) fn open(&self) {
+        let mut state = self.state();
+        if let BootState::Closed(address) = &*state {
+            let address = address.clone();
+            *state = BootState::Open(tokio::spawn(async move {
+                match Tcp::default().listen(&address).await {
+                    Ok(listener) => accept(listener, None).await,
+                    Err(error) => tracing::warn!("cannot listen on {address}: {error}"),
+                }
+            }));
+        }
+    }
+
+    /// Frees the address after the boot.
+    pub(crate) async fn close(&self) {
+        let state = std::mem::replace(&mut *self.state(), BootState::Done);
+        if let BootState::Open(task) = state {
+            task.abort();
+            let _ = task.await;
+        }
+    }
+}
+
+pub(crate) async fn accept(listener: Box<dyn Listener>, node: Served) {
     accept_forever(listener, MAX_CONNECTIONS, |incoming, permit| {
-        let (host, resp) = (host.clone(), resp.clone());
+        let node = node.clone();
         async move {
-            let _ = tokio::time::timeout(EXCHANGE, serve(incoming, &host, &resp)).await;
+            let _ = tokio::time::timeout(EXCHANGE, serve(incoming, &node)).await;
             drop(permit);
         }
     })
     .await;
 }
 
-async fn serve(incoming: Incoming, host: &HostHandle, resp: &RespServer) -> io::Result<()> {
+async fn serve(incoming: Incoming, node: &Served) -> io::Result<()> {
     let (mut stream, mut bytes) = (incoming.stream.await?, Vec::new());
     let request = loop {
         if stream.read_buf(&mut bytes).await? == 0 {
@@ -51,16 +100,27 @@ async fn serve(incoming: Incoming, host: &HostHandle, resp: &RespServer) -> io::
     };
     let request = request.map(|(method, path)| (method, path.split('?').next().unwrap_or(path)));
     let text = |code, body: &str| (code, TEXT, format!("{body}\n"));
-    let (code, kind, body) = match (request, host.status().await) {
+    let status = match node {
+        Some((host, resp)) => host.status().await.map(|status| (status, host, resp)),
+        None => None,
+    };
+    let (code, kind, body) = match (request, status) {
         (None, _) => text("400 Bad Request", "this port speaks HTTP"),
-        (Some(("GET" | "HEAD", "/metrics")), Some(status)) => {
+        (Some(("GET" | "HEAD", "/metrics")), Some((status, host, resp))) => {
             let usage = Usage::of(host).await.unwrap_or_default();
             ("200 OK", OPEN_METRICS, render(&status, &usage, resp))
         }
-        (Some(("GET" | "HEAD", "/ready")), Some(status)) if status.ready => text("200 OK", "ready"),
+        (Some(("GET" | "HEAD", "/ready")), Some((status, ..))) if status.ready => {
+            text("200 OK", "ready")
+        }
         (Some(("GET" | "HEAD", "/ready" | "/metrics")), status) => {
-            let reason = status.and_then(|it| it.not_ready_reason);
-            let reason = reason.as_deref().unwrap_or("stopped");
+            let reason = status.and_then(|it| it.0.not_ready_reason);
+            let otherwise = if node.is_some() {
+                "stopped"
+            } else {
+                "low on space"
+            };
+            let reason = reason.as_deref().unwrap_or(otherwise);
             text("503 Service Unavailable", &format!("not ready: {reason}"))
         }
         (Some(("GET" | "HEAD", _)), _) => {

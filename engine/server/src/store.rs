@@ -7,6 +7,7 @@ mod clock;
 mod command;
 mod effects;
 mod glob;
+mod growth;
 mod keyspace;
 mod legacy_script;
 mod limits;
@@ -255,7 +256,7 @@ impl StateMachine for Store {
             .decode(operation)
             .into_iter()
             .flat_map(|it| it.commands);
-        // Each write makes a full disk try another snapshot, so an idle tick needs a deletion.
+        // An idle tick would only use up the room for deletions.
         let effect = |command: Command<'_>| match command {
             Command::Tick(tick) if !self.clock().is_some_and(|it| it.has_work(tick)) => {
                 Effect::Reads
@@ -263,6 +264,14 @@ impl StateMachine for Store {
             _ => command.effect(),
         };
         commands.map(effect).max() == Some(Effect::Removes)
+    }
+
+    fn saved_bytes(&self) -> Option<u64> {
+        growth::saved_bytes(self)
+    }
+
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        growth::max_growth(self, operation, earlier_bytes)
     }
 }
 

@@ -13,6 +13,7 @@ use serde_json::json;
 use synod_engine::drift::DriftBound;
 use synod_engine::io::Halt;
 use synod_engine::node::Node;
+use synod_engine::notification::Notification;
 use synod_engine::probe::Probe;
 use synod_engine::time::Span;
 use synod_host::net::{Listener, Tcp, Tls, Transport};
@@ -74,6 +75,10 @@ pub(super) struct Arguments {
     /// setting applies [default: a quarter of the memory that the process may use]
     #[arg(long, env = "SYNOD_KV_QUOTA", value_name = "SIZE")]
     quota: Option<ByteSize>,
+    /// The most disk space for the node's files, such as 10GiB. The state can take a little less than half of it.
+    /// Give all nodes the same [default: as much as the node needs, until the disk is full]
+    #[arg(long, env = "SYNOD_KV_DISK_BUDGET", value_name = "SIZE")]
+    disk_budget: Option<ByteSize>,
     /// Exit at once when standard input closes
     #[arg(long, hide = true)]
     exit_with_stdin: bool,
@@ -174,13 +179,22 @@ impl Arguments {
         );
         builder.max_clients = max_connections as usize;
         builder.stops_when_removed = false;
+        builder.options.disk_budget_bytes = self.disk_budget.map(|it| it.as_u64());
         let own_address = builder.manifest().address.clone();
+        let boot_port = metrics::BootPort::new(self.metrics.clone());
+        let port = boot_port.clone();
+        builder.on_notification(move |it| {
+            if *it == Notification::SpaceLow {
+                port.open();
+            }
+        });
 
         let host = builder.start_with(|config, options| {
             Node::with_options(config, options, TimedStore::default(), probe)
         });
         let host = host.map_err(|error| explain(error, &self.dir))?;
         let handle = host.handle().clone();
+        handle.runtime().block_on(boot_port.close());
         let resp_listener = listen(&handle, &transport.with_slow_readers(), &self.resp)?;
         let http_listener = self
             .metrics
@@ -205,9 +219,10 @@ impl Arguments {
             .runtime()
             .spawn(upkeep::run(handle.clone(), resp.clone(), quota));
         if let Some(listener) = http_listener {
-            handle
-                .runtime()
-                .spawn(metrics::accept(listener, handle.clone(), resp.clone()));
+            handle.runtime().spawn(metrics::accept(
+                listener,
+                Some((handle.clone(), resp.clone())),
+            ));
         }
         shut_down_on_signal_or_removal(handle.clone(), resp)?;
 
@@ -414,12 +429,15 @@ fn explain(error: HostError, dir: &Path) -> String {
         // The engine names its settings as fields, and this program as flags.
         HostError::Settings(reason) => ["election_min", "election_max", "heartbeat", "lease"]
             .iter()
-            .fold(reason, |text, name| {
-                text.replace(
-                    &format!("`{name}`"),
-                    &format!("--{}", name.replace('_', "-")),
-                )
-            }),
+            .fold(
+                reason.replace("`disk_budget_bytes`", "--disk-budget"),
+                |text, name| {
+                    text.replace(
+                        &format!("`{name}`"),
+                        &format!("--{}", name.replace('_', "-")),
+                    )
+                },
+            ),
         HostError::Halted {
             halt: Halt::PromiseLost | Halt::LogDamaged { .. } | Halt::SnapshotLost,
             ..

@@ -11,7 +11,7 @@ pub(super) const KEY_WORK: u64 = 16;
 pub(super) const COPIED_BYTES_PER_WORK: u64 = 8;
 
 /// The bytes of responses after which a pipeline stops.
-const PIPELINE_RESULT_BYTES: usize = 256 << 10;
+pub(super) const PIPELINE_RESULT_BYTES: usize = 256 << 10;
 /// The bytes of responses after which an operation returns no further values.
 pub(super) const RESULT_BYTES: usize = 8 << 20;
 

@@ -338,13 +338,18 @@ impl<'a> Parsed<'a> {
     }
 }
 
+/// Returns the commands of a pipeline or a transaction, up to the first malformed one.
+pub(super) fn commands_of(operation: &[u8]) -> impl Iterator<Item = Command<'_>> {
+    let mut rest = match operation {
+        [0 | 1, rest @ ..] => rest,
+        _ => &[],
+    };
+    std::iter::from_fn(move || take_command(*rest.split_off_first()?, &mut rest))
+}
+
 /// Whether a pipeline or a transaction has a command that needs Lua.
 pub(crate) fn has_script(operation: &[u8]) -> bool {
-    let Some((0 | 1, mut rest)) = operation.split_first() else {
-        return false;
-    };
-    let mut commands = std::iter::from_fn(|| take_command(*rest.split_off_first()?, &mut rest));
-    commands.any(|it| matches!(it, Command::Eval { .. } | Command::LoadScript { .. }))
+    commands_of(operation).any(|it| matches!(it, Command::Eval { .. } | Command::LoadScript { .. }))
 }
 
 fn take_command<'a>(kind: u8, rest: &mut &'a [u8]) -> Option<Command<'a>> {

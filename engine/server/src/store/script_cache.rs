@@ -98,6 +98,10 @@ impl ScriptCache {
         self.0.digest()
     }
 
+    pub(super) fn saved_bytes(&self) -> Option<u64> {
+        self.0.saved_bytes()
+    }
+
     pub(super) fn save(&self) -> Vec<u8> {
         let (mut bytes, mut piece) = (Vec::new(), 0);
         while self.0.save(piece, &mut bytes) {

@@ -386,6 +386,32 @@ proptest! {
 
 proptest! {
     #[test]
+    fn the_declared_size_and_growth_are_upper_bounds(
+        operations in prop::collection::vec(prop::collection::vec((0usize..12, 0u8..4), 1..4), 1..20),
+    ) {
+        let forms = [
+            "SET k kk", "SET k 2 PX 5 GET", "APPEND k kkk", "DEL k", "GET k", "MGET k k", "INCR k", "GETDEL k",
+            "MSET k 1 kk 2", "KEYS *", "PEXPIRE k 9", "SCRIPT LOAD --k",
+        ];
+        let mut store = newest();
+        for commands in operations {
+            let mut operation = Operation::transaction();
+            for (form, key) in commands {
+                let line = forms[form].replace('k', &key.to_string().repeat(1 + 90 * usize::from(key)));
+                operation = operation_of(operation, &[&Vec::from_iter(line.split(' '))]);
+            }
+            let mut operation: Arc<[u8]> = operation.as_bytes().into();
+            if store.needs_preparation(&operation) {
+                operation = store.prepare_batch(&[operation], true).remove(0).unwrap();
+            }
+            let most = store.saved_bytes().unwrap() + store.max_growth(&operation, 0);
+            let result = apply(&mut store, &operation).len() as u64;
+            prop_assert!(store.saved_bytes().unwrap() + result <= most);
+            prop_assert!(saved(&store).len() as u64 <= store.saved_bytes().unwrap());
+        }
+    }
+
+    #[test]
     fn a_snapshot_restores_the_state_from_pieces_and_a_corrupt_one_causes_no_panic(
         commands in prop::collection::vec((0usize..9, 0u8..6), 0..40),
         piece in 1usize..60,

@@ -158,6 +158,14 @@ impl StateMachine for TimedStore {
     fn frees_space(&self, operation: &[u8]) -> bool {
         self.store.frees_space(operation)
     }
+
+    fn saved_bytes(&self) -> Option<u64> {
+        self.store.saved_bytes()
+    }
+
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        self.store.max_growth(operation, earlier_bytes)
+    }
 }
 
 /// Reads a clock that no time daemon steps or slews. It may stop during a suspension, which only delays
