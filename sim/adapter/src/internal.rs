@@ -16,7 +16,9 @@ pub use synod_port::memory::MemoryOp;
 
 pub use self::file_names::FileNames;
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
-pub use self::platform::{OperatorFeedback, Platform, ReplicaDuty};
+pub use self::platform::{
+    DataBound, DiskBudget, OperatorFeedback, Platform, ReplicaDuty, RunLimits,
+};
 pub use self::random_stream::RandomStream;
 pub use self::runner::{Runner, allow_step_reuse, may_reuse_steps};
 pub use crate::__test_methods as test_methods;

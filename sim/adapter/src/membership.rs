@@ -210,6 +210,9 @@ pub struct Deployment {
     /// Set for a new member of an unmodified server.
     #[doc(hidden)]
     pub joining: Option<crate::server::Joining>,
+    /// The disk space within which the replica must stay, in bytes.
+    #[doc(hidden)]
+    pub disk_budget_bytes: Option<u64>,
 }
 
 impl Deployment {
@@ -221,6 +224,7 @@ impl Deployment {
             version,
             first_version: version,
             joining: None,
+            disk_budget_bytes: None,
         }
     }
 }

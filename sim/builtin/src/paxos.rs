@@ -4,6 +4,7 @@
 pub(crate) mod application;
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
+mod disk_budget;
 mod divergence;
 mod events;
 mod machine;
@@ -13,6 +14,7 @@ pub(crate) mod policies;
 pub(crate) mod prepared;
 mod probe;
 pub mod reader;
+mod recovery_time;
 mod replica_settings;
 mod state_file;
 mod trials;
@@ -21,6 +23,7 @@ pub(crate) mod versions;
 use std::ops::RangeInclusive;
 
 use synod_adapter::Capabilities;
+use synod_adapter::assert::knob;
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
@@ -160,6 +163,8 @@ impl Subject for Synod {
     fn declared_platform(&self) -> Platform {
         Platform {
             has_built_in_knobs: true,
+            disk_budget: Some(disk_budget::for_data),
+            recovery_allowance: Some(recovery_time::allowance),
             session_knobs: &["session-replies", "session-reply-bytes"],
             ..Platform::default()
         }
@@ -234,6 +239,7 @@ pub(crate) fn make(
     host: HostKind,
 ) -> Box<dyn Process> {
     let (mut config, mut options) = (config(setup, node, deployment), options(setup, deployment));
+    options.disk_budget_bytes = deployment.disk_budget_bytes;
     policies::apply(setup, node, &mut options);
     replica_settings::vary(&mut config, &mut options);
     // Each probe type instantiates the engine again, so only two types are used.
@@ -367,6 +373,7 @@ fn new_process<P: FactSource>(
         is_persistent.then_some(config.node.0),
     );
     machine.prepares = setup.option(prepared::WRITES.name) == Some("prepared");
+    machine.hides_size = knob!("hides-state-size", 0, 1..=1, per_replica) == 1;
     let is_server = host == HostKind::Server;
     let is_active = setup.option(APPLICATION.name) == Some("active");
     let application = is_active.then(|| Box::new(Application::new(&mut options, is_server)));
@@ -421,6 +428,7 @@ impl<P: FactSource> EngineProcess<P> {
             memory: &mut self.memory,
             notified: &mut self.notified,
             halt: &mut self.halt,
+            prepares: self.node.machine().prepares,
             host: self.host,
         };
         (&mut self.node, self.application.as_deref_mut(), sink)
@@ -571,26 +579,32 @@ struct OutputSink<'a> {
     memory: &'a mut Vec<MemoryOp>,
     notified: &'a mut Option<NotifiedState>,
     halt: &'a mut Option<io::Halt>,
+    /// Whether the leader prepares values, which may be too large for the disks.
+    prepares: bool,
     host: HostKind,
 }
 
 impl io::Sink for OutputSink<'_> {
     #[inline]
     fn wants_notifications(&self) -> bool {
-        self.notified.is_some()
+        self.notified.is_some() || self.prepares
     }
 
     fn notify(&mut self, notification: Notification) {
         if let Some(state) = self.notified {
             state.update(&notification);
         }
-        if let Notification::RefusedForSpace { client, request } = notification
-            && self.host == HostKind::Server
-        {
+        let Notification::RefusedForSpace { client, request } = notification else {
+            return;
+        };
+        if self.host == HostKind::Server {
             self.push(io::Output::Reply {
                 to: client,
                 bytes: crate::forwarding::no_space_frame(request),
             });
+        } else if self.prepares {
+            let to = self.connections[client.0 as usize];
+            prepared::make_refusal_final(to, request, self.out);
         }
     }
 

@@ -62,7 +62,9 @@ pub mod counters;
 mod crash_point;
 mod digest;
 pub mod disk;
+pub(crate) mod disk_budget;
 mod disk_io;
+pub(crate) mod drawn_limits;
 mod environment;
 pub mod event_queue;
 #[doc(hidden)]

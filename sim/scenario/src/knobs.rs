@@ -9,7 +9,7 @@ use serde::Deserialize;
 use synod_adapter::assert::internal::{Knob, KnobSetting, KnobValues, knobs};
 use synod_adapter::{Node, Subject, catalog};
 
-pub(crate) use self::section::{KEY, TABLE, absent_replicas, take_values};
+pub(crate) use self::section::{KEY, TABLE, absent_replicas, retired_knobs, take_values};
 use crate::choices::PPM_CERTAIN;
 use crate::internal::adaptive::log_uniform;
 use crate::internal::form::form;
@@ -72,12 +72,14 @@ pub fn offer_knobs(scenario: &mut Scenario, subject: &dyn Subject) {
 pub fn foreign_knob(scenario: &Scenario, subject: &dyn Subject) -> Option<&'static str> {
     let belongs = belongs_to(subject);
     let set = scenario.knobs.values.iter();
-    let mut names = set.filter_map(|((name, _), values)| values.first().and(Some(*name)));
-    names.find(|name| {
-        !knobs()
-            .iter()
-            .any(|knob| knob.name == *name && belongs(knob))
-    })
+    let names = set.filter_map(|((name, _), values)| values.first().and(Some(*name)));
+    names
+        .filter(|name| section::retired(name).is_none())
+        .find(|name| {
+            !knobs()
+                .iter()
+                .any(|knob| knob.name == *name && belongs(knob))
+        })
 }
 
 /// Returns the knobs of this seed. Each knob has its own random stream.

@@ -152,6 +152,10 @@ fn missing_feature(subject: &dyn Subject, check: &str) -> Option<&'static str> {
         "stream" => (feeds.any(|it| it != Feed::Queue), "needs a watch or a log"),
         "queue" => (feeds.any(|it| it == Feed::Queue), "needs a queue"),
         MUTUAL_EXCLUSION => (platform.has_locks, "needs a lock"),
+        "disk-budget" => (
+            platform.disk_budget.is_some(),
+            "needs an engine with a disk budget",
+        ),
         STATE_MACHINE | "log-replay" => {
             (subject.workload().is_some(), "needs a workload of your own")
         }

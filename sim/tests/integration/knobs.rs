@@ -85,6 +85,23 @@ fn an_invalid_knob_is_rejected_except_in_a_reproducer() {
 }
 
 #[test]
+fn a_retired_knob_gets_a_warning() {
+    let folder = folder();
+    write_scenario(
+        folder.path(),
+        "old",
+        "[knobs]\nflow-allowance-bytes = 256\n",
+    );
+    let result = run(folder.path(), "replay old.toml --seed 0");
+    assert_eq!(result.status, Some(0), "{}", result.stderr);
+    assert!(
+        result.stderr.contains("no longer has the knob"),
+        "{}",
+        result.stderr
+    );
+}
+
+#[test]
 fn a_knob_of_an_absent_replica_gets_a_warning() {
     let folder = folder();
     for (replica, is_absent) in [("r3", false), ("r4", true)] {

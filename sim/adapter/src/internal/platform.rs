@@ -1,5 +1,7 @@
 //! The properties in which engines differ beyond their public [`Capabilities`](crate::Capabilities).
 
+use crate::time::Span;
+
 /// The declared properties of an engine's machines, operator and runner.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Platform {
@@ -55,6 +57,49 @@ pub struct Platform {
     pub maintenance: &'static [&'static str],
     /// How the operator learns the results of its commands.
     pub operator: OperatorFeedback,
+    /// Returns the engine's disk budget for some data, on a disk with at most this many bytes.
+    pub disk_budget: Option<fn(&crate::Setup, DataBound, u64) -> DiskBudget>,
+    /// Returns the time that the engine needs for a recovery under some limits, beyond what it usually needs.
+    pub recovery_allowance: Option<fn(&crate::Setup, &RunLimits<'_>) -> Span>,
+}
+
+/// The drawn properties of a run that bound the speed of a recovery.
+#[derive(Clone, Copy)]
+pub struct RunLimits<'a> {
+    /// The data that a replica may have to fetch.
+    pub data: DataBound,
+    /// The mean time of a round trip and a disk read.
+    pub fetch_time: Span,
+    /// The time for which a client waits for a replica that does not answer.
+    pub attempt_timeout: Span,
+    /// Whether a fault makes sectors unreadable.
+    pub has_unreadable_sectors: bool,
+    /// Returns the smallest value that a knob has in the run, if it is drawn.
+    pub least: &'a dyn Fn(&str) -> Option<u64>,
+}
+
+/// Upper bounds on the data that a run stores.
+#[derive(Clone, Copy, Debug)]
+pub struct DataBound {
+    /// The number of keys.
+    pub entries: u64,
+    /// The total length of the keys and their values.
+    pub entry_bytes: u64,
+    /// The length of a value in an operation.
+    pub value_bytes: u64,
+    /// The length of a value in a result, which appends may have built.
+    pub result_bytes: u64,
+    /// The number of requests that the clients have open at a time.
+    pub open_requests: u64,
+}
+
+/// The disk space of one replica.
+#[derive(Clone, Copy, Debug)]
+pub struct DiskBudget {
+    /// The space within which the engine promises to stay.
+    pub bytes: u64,
+    /// The space for files that the budget does not cover.
+    pub other_bytes: u64,
 }
 
 /// The required reaction of a healthy member to a read.

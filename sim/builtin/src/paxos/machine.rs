@@ -37,6 +37,8 @@ pub(super) struct SimMachine {
     padding: Option<u8>,
     /// Whether the leader prepares compare-and-sets.
     pub prepares: bool,
+    /// Whether the machine leaves it to the engine to measure its size.
+    pub hides_size: bool,
     /// The record of the commit that the boot found.
     pub recovered: Option<Bytes>,
     /// The commit that has yet to be written.
@@ -60,6 +62,7 @@ impl SimMachine {
     fn empty(&self) -> Self {
         Self {
             prepares: self.prepares,
+            hides_size: self.hides_size,
             has_failed: self.has_failed,
             ..Self::new(self.machine.release(), self.padding)
         }
@@ -212,6 +215,19 @@ impl StreamingStateMachine for SimMachine {
             Some(OpaqueCall::Write(_, operation)) => self.machine.frees_space(operation),
             Some(_) => false,
         }
+    }
+
+    #[inline]
+    fn saved_bytes(&self) -> Option<u64> {
+        // The digest of a user's machine is 0 until it has applied a write.
+        let is_known = !self.hides_size && self.machine.digest() == 0;
+        let padding = self.padding.map_or(0, |it| 1 + u64::from(it));
+        Some(self.store.saved_bytes().filter(|_| is_known)? + padding)
+    }
+
+    #[inline]
+    fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
+        merged::max_growth(&self.store, prepared::unpadded(operation), earlier_bytes)
     }
 }
 

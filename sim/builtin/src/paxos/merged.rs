@@ -56,6 +56,19 @@ pub(super) fn apply(
     }
 }
 
+/// Returns the most that an operation, which may be merged, adds to the state and to the cached results.
+#[inline]
+pub(super) fn max_growth(store: &KeyValue, operation: &[u8], earlier_bytes: u64) -> u64 {
+    let Some(mut rest) = operation.strip_prefix(&[TAG]) else {
+        return store.max_growth(operation, earlier_bytes);
+    };
+    let earlier_bytes = earlier_bytes + operation.len() as u64;
+    let parts = std::iter::from_fn(|| take(&mut rest));
+    parts
+        .map(|part| 8 + store.max_growth(part, earlier_bytes))
+        .sum()
+}
+
 /// Runs up to `most` parts of a merged operation.
 #[cold]
 pub(super) fn run(

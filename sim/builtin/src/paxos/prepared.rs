@@ -3,9 +3,13 @@
 //! A batch that is applied to a different state than it was prepared from gives a wrong result.
 //! The replacement of a long value is padded, because the effects of a script can dwarf any request.
 
+use synod_adapter::ids::Client;
+use synod_adapter::process::Output;
 use synod_adapter::settings::SubjectOption;
+use synod_engine::codec::request::{decode_reply, encode_reply};
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
+use synod_engine::message::{Outcome, RequestId};
 use synod_engine::state_machine::StateMachine;
 use synod_port::files::Bytes;
 
@@ -25,6 +29,15 @@ const PADDING_FACTOR: usize = 23;
 /// Starts a padded operation, and no other. Its length follows, and then the operation and the padding.
 const PADDED: u8 = 0xfd;
 
+/// Returns the length of a value of `bytes` with the padding that its replacement has.
+pub(super) const fn padded_bytes(bytes: u64) -> u64 {
+    if bytes < PADDED_FROM_BYTES as u64 {
+        bytes
+    } else {
+        bytes * (1 + PADDING_FACTOR as u64)
+    }
+}
+
 /// Returns `operation` without its padding.
 #[inline]
 pub(super) fn unpadded(operation: &[u8]) -> &[u8] {
@@ -33,6 +46,25 @@ pub(super) fn unpadded(operation: &[u8]) -> &[u8] {
         rest.get(..usize::try_from(u64::from_le_bytes(*length)).ok()?)
     });
     inner.unwrap_or(operation)
+}
+
+/// Tells `client` not to retry `request`, for which the disks have no room, in the replies of this step.
+pub(super) fn make_refusal_final(client: Client, request: RequestId, out: &mut [Output]) {
+    for output in out {
+        if let Output::Reply { to, bytes } = output
+            && let Ok((header, mut reply)) = decode_reply(bytes)
+            && (*to, reply.to, &reply.outcome) == (client, request, &Outcome::Busy)
+        {
+            reply.outcome = Outcome::TooLarge;
+            *bytes = encode_reply(
+                &mut Vec::new(),
+                header.cluster,
+                header.sender,
+                header.incarnation,
+                &reply,
+            );
+        }
+    }
 }
 
 pub(super) fn is_cas(operation: &[u8]) -> bool {

@@ -73,7 +73,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 37] = [
+const NAMES: [&str; 38] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -111,6 +111,7 @@ const NAMES: [&str; 37] = [
     "room-request",
     "room",
     "first-machine-version",
+    "budget",
 ];
 
 /// The size of an encoded ballot in bytes.

@@ -25,6 +25,8 @@ pub const RUN_LEVEL_CHECKS: [&str; 8] = [
 pub const CLOSING_AUDIT: &str = "closing-audit";
 /// The assertions inside the engine hold.
 pub const CONTRACT: &str = "contract";
+/// On a disk of exactly the engine's budget, no operation lacks space unless a fault has taken some.
+pub const DISK_BUDGET: &str = "disk-budget";
 /// Every expectation in the scenario's script is met.
 pub const EXPECTATION: &str = "expectation";
 /// A promise keeps fencing off older leaders when faults hit the replica that made it. Sampled

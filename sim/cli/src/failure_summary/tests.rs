@@ -19,13 +19,17 @@ use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
 use super::*;
 
-/// Returns the first failing run of a scenario among 40 seeds, with its event log.
+/// Returns the first failing run of a scenario among 400 seeds, with its event log.
 pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> DetailedReport {
-    first_failure_from(0, scenario, bug)
+    first_failure_where(scenario, bug, |_| true)
 }
 
-/// As [`first_failure`], but skips the seeds below `first_seed`.
-fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> DetailedReport {
+/// As [`first_failure`], but skips the failures that do not meet `is_wanted`.
+fn first_failure_where(
+    scenario: &str,
+    bug: Option<&str>,
+    is_wanted: impl Fn(&RunRecord) -> bool,
+) -> DetailedReport {
     let is_built_in = !scenario.ends_with(".toml");
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
@@ -49,13 +53,9 @@ fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> Det
         execute_in_detail(source.as_mut(), &settings, &item, &mut |_| ())
             .expect("the seed has a plan")
     };
-    let seed = (first_seed..first_seed + 40).find(|seed| {
-        run(*seed, Artifacts::Line)
-            .report
-            .line
-            .record
-            .verdict
-            .is_failure()
+    let seed = (0..400).find(|seed| {
+        let record = run(*seed, Artifacts::Line).report.line.record;
+        record.verdict.is_failure() && is_wanted(&record)
     });
     let seed = seed.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"));
     run(seed, Artifacts::Story)
@@ -74,11 +74,7 @@ pub(super) fn rows_of<'a>(summary: &'a str, heading: &str) -> Vec<&'a str> {
 /// Asserts that the summary of `bug` is short and lists events that contain `expected`, in order.
 #[track_caller]
 fn assert_explains(scenario: &str, bug: &str, expected: &[&str]) -> String {
-    assert_explains_from(0, scenario, bug, expected)
-}
-
-fn assert_explains_from(first_seed: u64, scenario: &str, bug: &str, expected: &[&str]) -> String {
-    let summary = summarize(&first_failure_from(first_seed, scenario, Some(bug)));
+    let summary = summarize(&first_failure(scenario, Some(bug)));
     assert_lists(&summary, expected);
     assert!(!summary.contains(bug), "{summary}");
     summary
@@ -162,16 +158,11 @@ fn stale_read_shows_the_write_and_the_isolated_replica_that_replied() {
     let expected = [
         "partition",
         "becomes leader",
-        "put(k1",
+        "put(k",
         "returns ok",
         "sends to c",
     ];
-    assert_explains_from(
-        205,
-        "safety/weather-5",
-        "read-acks-of-earlier-round",
-        &expected,
-    );
+    assert_explains("safety/weather-5", "read-acks-of-earlier-round", &expected);
 }
 
 #[test]
@@ -185,7 +176,7 @@ fn stall_shows_the_stuck_slot_and_that_nothing_is_retransmitted() {
 
 #[test]
 fn suspect_fsync_has_its_own_row_and_a_note() {
-    let expected = ["r2 accepts slot", "r2 persists", "r2 sends"];
+    let expected = [" accepts slot", " persists", ": accepted("];
     let bug = "sync-covers-what-came-later";
     let summary = assert_explains("storage/past-the-budget", bug, &expected);
     assert!(summary.contains("before it was submitted"), "{summary}");
@@ -207,9 +198,14 @@ fn session_failure_shows_the_requests_and_the_slot_being_applied() {
 
 #[test]
 fn duplicate_delivery_is_marked() {
-    // Earlier seeds fail in an audit, whose first line names the duplicate.
+    // In an audit, the first line of the fork names the duplicate.
     let bug = Some("promise-counted-twice");
-    let report = first_failure_from(23, "safety/promises-held-back", bug);
+    let report = first_failure_where("safety/promises-held-back", bug, |record| {
+        record
+            .message
+            .as_ref()
+            .is_some_and(|it| !it.contains("in a fork"))
+    });
     let summary = summarize(&report);
     let events = rows_of(&summary, "Events that led to the failure").concat();
     assert!(events.contains(") is duplicated"), "{summary}");
@@ -226,9 +222,12 @@ fn observed_value_of_a_failed_operation_has_a_note() {
 
 #[test]
 fn replica_outside_the_quorum_of_an_audit_is_down() {
-    let report = first_failure("storage/persistent-state", Some("applied-index-not-atomic"));
-    let (record, summary) = (&report.report.line.record, summarize(&report));
-    assert_eq!(record.check.as_deref(), Some("last-quorum-audit"));
+    let bug = Some("applied-index-not-atomic");
+    let summary = summarize(&first_failure_where(
+        "storage/persistent-state",
+        bug,
+        |record| record.check.as_deref() == Some("last-quorum-audit"),
+    ));
     let replicas = rows_of(&summary, "Replicas at the failure");
     let down = replicas.iter().filter(|row| row.contains(" down, "));
     assert_eq!(down.count(), (replicas.len() - 1) / 2, "{summary}");

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::world::counters::Milestone;
+use crate::world::drawn_limits::recovery_allowance;
 use crate::world::script_cursor::ExpectationFilter;
 use crate::world::world::World;
 use synod_adapter::assumptions::missing_for_quorum;
@@ -20,8 +21,9 @@ use synod_check::checkers::before_durable::SendAfterSyncChecker;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::filter::{
-    CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
-    MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, REPLICA_AUDIT, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
+    CLOSING_AUDIT, CONTRACT, CheckFilter, DISK_BUDGET, EXPECTATION, FENCING_AUDIT, FILE_LEAK,
+    LAST_QUORUM_AUDIT, MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, REPLICA_AUDIT, RUN_LEVEL_CHECKS,
+    UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
@@ -152,13 +154,17 @@ impl RunSpec {
             .max(1)
     }
 
-    /// Returns the plan adapted to `subject`: liveness timeouts are multiplied, and the core is
+    /// Returns the plan adapted to `subject`: liveness timeouts are multiplied and follow the drawn limits, and the core is
     /// enlarged until it contains one of the quorums that `subject` declares. If the membership can
     /// change, the heal decides the core instead.
     pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
         let mut plan = self
             .plan
             .with_timeout_multiplier(self.timeout_multiplier_for(subject));
+        let allowance = recovery_allowance(&plan, subject, &self.setup());
+        plan.heal.progress_within = plan.heal.progress_within + allowance;
+        plan.heal.first_answer_within = plan.heal.first_answer_within + allowance;
+        plan.end.time += allowance;
         if !plan.follows_membership() {
             let quorums = subject.quorums(&self.setup());
             plan.extend_core(missing_for_quorum(&quorums, &plan.heal.core));
@@ -219,15 +225,18 @@ pub struct RunDetails {
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
 /// performs itself.
 pub fn checks() -> impl Iterator<Item = &'static str> {
-    RunChecker::names()
-        .chain(RUN_LEVEL_CHECKS)
-        .chain([OPERATOR, MUTUAL_EXCLUSION, REPLICA_AUDIT])
+    RunChecker::names().chain(RUN_LEVEL_CHECKS).chain([
+        OPERATOR,
+        MUTUAL_EXCLUSION,
+        REPLICA_AUDIT,
+        DISK_BUDGET,
+    ])
 }
 
 /// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
 #[must_use]
 pub fn is_client_visible(check: &str) -> bool {
-    ![CONTRACT, FILE_LEAK].contains(&check)
+    ![CONTRACT, DISK_BUDGET, FILE_LEAK].contains(&check)
         && (!Suite::NAMES.contains(&check) || Suite::is_black_box(check))
 }
 
@@ -428,7 +437,9 @@ impl<J: TestOracle> Run<J> {
         let expectations = self.world.expectations_checked();
         let results = self.world.command_results().checked();
         let contested = self.world.lock_checker().checked;
+        let within_budget = self.world.budget_check().checked;
         let driver_checks = [
+            (DISK_BUDGET, within_budget, within_budget > 0),
             (
                 CLOSING_AUDIT,
                 self.keys_read,

@@ -14,6 +14,9 @@ mod service;
 mod values;
 pub(crate) mod workload;
 
+pub(super) use generator::OPEN_LOOP_MAX;
+pub(super) use values::longest_value;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -7,8 +7,7 @@ use regex_lite::Regex;
 use synod_adapter::assert::internal::KnobValues;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
-use synod_adapter::internal::FileNames;
-use synod_adapter::internal::Platform;
+use synod_adapter::internal::{DiskBudget, FileNames, Platform};
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
@@ -19,7 +18,7 @@ use synod_scenario::internal::kinds::Trait;
 use synod_scenario::internal::knob_values;
 use synod_scenario::internal::plan::{Plan, Verb};
 
-use super::quorum_audit;
+use super::{disk_budget, quorum_audit};
 
 /// The plan, the system under test and its settings. Cheap to clone.
 #[derive(Clone)]
@@ -39,6 +38,8 @@ pub(super) struct RunConfig {
     pub log_patterns: Arc<BTreeMap<String, Regex>>,
     pub setup: Arc<Setup>,
     pub knobs: KnobValues,
+    /// Set if the disks are exactly as large as this budget.
+    pub disk_budget: Option<DiskBudget>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
     /// Whether the run asks for new voters, and the engine does not tell which of them it has.
@@ -65,6 +66,7 @@ impl RunConfig {
             });
         Self {
             knobs,
+            disk_budget: disk_budget::of(&plan, subject, &setup),
             log_patterns: Arc::new(patterns.collect()),
             boot_announcement: reader.and_then(|it| it.boot_announcement()),
             audit_plan: Arc::new(quorum_audit::plan(&plan)),
@@ -109,6 +111,7 @@ impl RunConfig {
             file_names: self.file_names,
             log_patterns: self.log_patterns.clone(),
             knobs: self.knobs.clone(),
+            disk_budget: self.disk_budget,
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             boot_announcement: None,
@@ -140,6 +143,7 @@ impl RunConfig {
     /// Returns the deployment of a replica whose software has `version`.
     pub fn deployment(&self, version: u32) -> Deployment {
         let mut deployment = Deployment::new(self.plan.cluster.founders(), version);
+        deployment.disk_budget_bytes = self.disk_budget.map(|it| it.bytes);
         if self.platform.has_admin_tasks() {
             deployment.first_version = self.initial_version(deployment.founders[0]);
         }

@@ -193,6 +193,11 @@ impl Disk {
         self.full = full;
     }
 
+    /// Returns whether a fault has taken some of the space.
+    pub(crate) const fn is_reduced(&self) -> bool {
+        self.full || self.occupied_bytes > 0
+    }
+
     pub(crate) const fn set_occupied(&mut self, bytes: u64) {
         self.occupied_bytes = bytes;
     }

@@ -122,6 +122,9 @@ impl DiskIo<'_, '_> {
         let node = op.node;
         let machine = &mut self.machines[node];
         let (mut fate, source) = machine.io.decide(self.ctx, op);
+        let has_budget = self.config.disk_budget.is_some()
+            && fate == DeviceOutcome::Ok
+            && !machine.disk.is_reduced();
         let choices = &mut *self.ctx.choices;
         if fate == DeviceOutcome::Ok && machine.disk.may_lack_space(op.ticket) {
             choices.about(DecisionTarget::Disk(node.0.into()));
@@ -131,6 +134,13 @@ impl DiskIo<'_, '_> {
             }
         }
         let completion = machine.disk.complete(op.ticket, fate, choices, source);
+        if has_budget {
+            let check = &mut self.storage_checks.budget;
+            check.checked += 1;
+            if completion.result == Err(DiskError::NoSpace) {
+                check.first.get_or_insert((node, op.kind.name()));
+            }
+        }
         let content = match &completion.result {
             // The data follows from the writes and the corruption, which the digest already has.
             Ok(DiskOk::Data(data)) => data.len() as u64,

@@ -7,6 +7,7 @@ use synod_port::files::DiskOp;
 
 use super::config::RunConfig;
 use super::disk::Disk;
+use super::disk_budget::BudgetCheck;
 use super::injected_faults::InjectedFaultLog;
 use super::leaked_files::LeakedFiles;
 use super::machine::{Machine, Machines};
@@ -29,6 +30,7 @@ pub(super) struct StorageChecks {
     /// The first halt that `injected` did not explain at the time.
     pub unexplained_halt: Option<UnexplainedHalt>,
     pub leaked_files: LeakedFiles,
+    pub budget: BudgetCheck,
 }
 
 impl StorageChecks {
@@ -38,6 +40,7 @@ impl StorageChecks {
             injected: InjectedFaultLog::new(config.plan.cluster.replicas, tolerated_errors),
             unexplained_halt: None,
             leaked_files: LeakedFiles::default(),
+            budget: BudgetCheck::default(),
         }
     }
 

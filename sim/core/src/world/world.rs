@@ -611,6 +611,11 @@ impl<O: Observer> World<O> {
         self.sim.cluster.storage_checks.unexplained_halt.as_ref()
     }
 
+    /// Returns the results of the `disk-budget` check.
+    pub(crate) const fn budget_check(&self) -> super::disk_budget::BudgetCheck {
+        self.sim.cluster.storage_checks.budget
+    }
+
     pub(crate) const fn panicked_replica(&self) -> Option<Node> {
         self.sim.cluster.machines.panicked
     }

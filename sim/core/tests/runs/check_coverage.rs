@@ -185,6 +185,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
     let mix = &mut workload.mix;
     (mix.leader, mix.follower, mix.position, mix.stale) = (1, 1, 1, 1);
     workload.staleness = Span::from_millis(50);
+    plan.disk.at_budget = true;
     let record = record_of(&Synod, plan);
     let expected = checks().filter(|name| {
         ![

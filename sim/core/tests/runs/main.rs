@@ -52,6 +52,7 @@ mod crash_plan;
 mod crash_search;
 mod declared_assumptions;
 mod determinism;
+mod disk_budget;
 mod expectations;
 mod failure_precedence;
 mod fencing;

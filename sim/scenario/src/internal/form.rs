@@ -247,6 +247,8 @@ section!(
         sync: DistributionForm,
         /// The capacity of each disk.
         capacity: Ranged<Size>,
+        /// Whether each disk is exactly as large as the engine's budget.
+        at_budget: Choice<bool>,
         /// Whether extending a file allocates its space at once.
         reserve: Choice<bool>,
         /// The size of the unit that a disk writes atomically.

@@ -297,6 +297,7 @@ fn read_cell<'i>(
         if !is_reproducer {
             let replicas = scenario.replicas().max();
             warnings.extend(crate::knobs::absent_replicas(whole.get_ref(), replicas));
+            warnings.extend(crate::knobs::retired_knobs(whole.get_ref()));
         }
         return Ok(LoadedCell {
             scenario,

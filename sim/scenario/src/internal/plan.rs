@@ -291,6 +291,8 @@ pub struct Disk {
     pub sync: Distribution,
     /// The capacity in bytes.
     pub capacity: u64,
+    /// Whether the capacity is lowered to the engine's disk budget.
+    pub at_budget: bool,
     /// Whether extending a file allocates space for its whole length, like `fallocate`.
     pub reserve: bool,
 }

@@ -228,6 +228,15 @@ pub static DISK: Table = Table::new(
         /// Default: `"64MiB"`
         "capacity": SIZE, bounded(64 << 10, 1 << 40, "a disk has at least 64KiB");
 
+        /// Whether each disk is exactly as large as the engine's disk budget. The budget is the one that the
+        /// engine asks for to hold the data of the run, but at most `capacity`. The `disk-budget` check then fails
+        /// at any lack of space that no fault injects.
+        ///
+        /// Only the built-in engines have a budget, and only with the built-in workload.
+        ///
+        /// Default: `false`
+        "at-budget": ValueKind::Flag;
+
         /// Whether extending a file allocates its space at once, as `fallocate` does. Otherwise
         /// files are sparse, and space is allocated when it is first written.
         ///

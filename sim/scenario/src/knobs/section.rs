@@ -30,6 +30,22 @@ pub(crate) static TABLE: Table = Table::new(
     },
 );
 
+/// The knobs that earlier releases had. A file may still set them, without effect.
+const RETIRED: [&str; 6] = [
+    "flow-allowance-bytes",
+    "kept-segment-attempts",
+    "reserve-margin-divisor",
+    "reserve-slack-blocks",
+    "snapshot-bytes-per-wait",
+    "unreserved-bytes",
+];
+
+/// Returns `name` if it is that of a retired knob, which no user's engine has taken over.
+pub(super) fn retired(name: &str) -> Option<&'static str> {
+    let is_free = || knobs().iter().all(|knob| knob.name != name);
+    RETIRED.into_iter().find(|it| *it == name && is_free())
+}
+
 /// Removes the keys that name knobs from `document`, and returns their values.
 pub(crate) fn take_values(document: &mut DeTable<'_>, problems: &mut Vec<Problem>) -> KnobTable {
     let mut table = KnobTable::new();
@@ -39,6 +55,14 @@ pub(crate) fn take_values(document: &mut DeTable<'_>, problems: &mut Vec<Problem
     for (name, value) in std::mem::take(section) {
         if TABLE.key(name.get_ref()).is_some() {
             section.insert(name, value);
+            continue;
+        }
+        // The plan keeps the value, because a reproducer has the hash of its plan.
+        if let Some(name) = retired(name.get_ref()) {
+            table.insert(
+                (name, None),
+                deserialize::<u64>(&value).into_iter().collect(),
+            );
             continue;
         }
         let readings = knobs()
@@ -67,6 +91,19 @@ pub(crate) fn take_values(document: &mut DeTable<'_>, problems: &mut Vec<Problem
         }
     }
     table
+}
+
+/// Returns a warning for each retired knob that `document` sets.
+pub(crate) fn retired_knobs(document: &DeTable<'_>) -> Vec<Problem> {
+    let section = document.get(KEY).and_then(|it| it.get_ref().as_table());
+    let names = section.into_iter().flatten().map(|(name, _)| name);
+    names
+        .filter(|name| retired(name.get_ref()).is_some())
+        .map(|name| {
+            let message = format!("the engine no longer has the knob `{name}`");
+            Problem::at(name.span(), message, "no effect", "remove this line")
+        })
+        .collect()
 }
 
 /// Returns a warning for each value that `document` gives to a replica beyond the first `replicas`.

@@ -11,7 +11,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{
-    CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
+    CheckFilter, DISK_BUDGET, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::internal::with_detail;
@@ -36,6 +36,8 @@ use crate::world::livelock::{Livelock, MAX_EVENTS_PER_INSTANT};
 use crate::world::world::{UnexplainedHalt, World};
 
 synod_check::reasons! {
+    budget_exceeded(node: Replica, operation: Detail) =
+        "{node} exceeded its disk budget: `{operation}` found no space, and no fault had taken any";
     plan_not_reached(parts: Cause) = "the run never reached these parts of its plan: {parts}";
     out_of_events(budget: Number) =
         "the run used up its budget of {budget} events; if it is only long, raise `[end] events`";
@@ -519,6 +521,7 @@ impl<J: TestOracle> Run<J> {
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
     pub(super) fn check_for_failure(&self) -> StepResult {
         check_runner(&self.world)?;
+        self.check_disk_budget_in(&self.world)?;
         self.check_halts_in(&self.world)?;
         self.check_locks_in(&self.world)?;
         if let Some(reason) = &self.world.stalls().violation
@@ -547,6 +550,7 @@ impl<J: TestOracle> Run<J> {
 
     /// Runs the safety checks whose state is in `fork` itself, and not in its observer.
     pub(super) fn check_world_of(&self, fork: &World<impl Observer>) -> StepResult {
+        self.check_disk_budget_in(fork)?;
         self.check_halts_in(fork)?;
         self.check_locks_in(fork)?;
         self.check_command_results_in(fork)
@@ -657,6 +661,16 @@ impl<J: TestOracle> Run<J> {
             halt_without_fault(*node, text)
         };
         Err(RunFailure::safety(UNEXPLAINED_HALT, reason))
+    }
+
+    /// Fails if a disk of exactly the engine's budget had no space for an operation.
+    fn check_disk_budget_in(&self, world: &World<impl Observer>) -> StepResult {
+        match world.budget_check().first {
+            Some((node, operation)) if self.check_filter.is_enabled(DISK_BUDGET) => Err(
+                RunFailure::safety(DISK_BUDGET, budget_exceeded(node, operation.to_owned())),
+            ),
+            _ => Ok(()),
+        }
     }
 
     /// Whether a disk was corrupted or lost in a scenario with no corruption budget, or a

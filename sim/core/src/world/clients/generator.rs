@@ -14,7 +14,7 @@ use super::workload::Kind;
 use crate::world::context::Context;
 
 /// The most requests that a client of an open-loop workload has open at once.
-const OPEN_LOOP_MAX: usize = 32;
+pub(in crate::world) const OPEN_LOOP_MAX: usize = 32;
 
 /// The share of the workload's requests that end at a definite refusal, in parts per million.
 const FAIL_ON_REFUSAL_PPM: u32 = 250_000;

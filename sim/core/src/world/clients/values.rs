@@ -23,12 +23,18 @@ pub(super) struct ValueVariations {
     longest: usize,
 }
 
+/// Returns the most bytes to which a variation lengthens a value.
+pub(in crate::world) fn longest_value(plan: &Plan) -> usize {
+    let knobs = &plan.cluster.knobs;
+    let segments = [knobs.segment, knobs.segment_after_restart].into_iter();
+    let limits = segments.filter_map(|bytes| (bytes as usize / 2).checked_sub(RECORD_OVERHEAD));
+    limits.fold(VALUE_MAX, usize::min).max(64)
+}
+
 impl ValueVariations {
     pub fn of(plan: &Plan, thresholds: &[u32]) -> Self {
         let knobs = &plan.cluster.knobs;
-        let segments = [knobs.segment, knobs.segment_after_restart].into_iter();
-        let limits = segments.filter_map(|bytes| (bytes as usize / 2).checked_sub(RECORD_OVERHEAD));
-        let longest = limits.fold(VALUE_MAX, usize::min).max(64);
+        let longest = longest_value(plan);
         let units = [
             64,
             512,

@@ -108,7 +108,8 @@ impl Machines {
                     .subject
                     .format_new_member(&config.setup, node, &deployment)
             };
-            let mut disk = Disk::formatted(&files, plan.disk.capacity);
+            let budget = config.disk_budget.map(|it| it.bytes + it.other_bytes);
+            let mut disk = Disk::formatted(&files, budget.unwrap_or(plan.disk.capacity));
             disk.set_block_bytes(config.setup.knobs.block);
             disk.set_preallocation(plan.disk.reserve);
             disk.set_guarantees(assumptions.disks);

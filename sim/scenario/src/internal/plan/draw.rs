@@ -369,6 +369,11 @@ fn disk(scenario: &Scenario, dice: &mut PlanRng) -> Disk {
             dice,
         ),
         capacity: draw_u64(&form.capacity, PlanKey::Capacity, 64 << 20, dice),
+        at_budget: draw_choice(
+            &form.at_budget,
+            PlanKey::Capacity,
+            &mut dice.named("at-budget"),
+        ),
         reserve: form
             .reserve
             .as_ref()

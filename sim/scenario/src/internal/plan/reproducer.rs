@@ -327,6 +327,9 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         "capacity = {}",
         unit::<Size>(i64::try_from(plan.disk.capacity).unwrap_or(i64::MAX))
     )?;
+    if plan.disk.at_budget {
+        writeln!(out, "at-budget = true")?;
+    }
     if plan.disk.reserve {
         writeln!(out, "reserve = true")?;
     }

@@ -36,6 +36,7 @@ pub fn plan(replicas: u8) -> Plan {
             access: Distribution::Constant(Span::from_micros(20)),
             sync: Distribution::Uniform(Span::from_micros(100), ms(1)),
             capacity: 1 << 26,
+            at_budget: false,
             reserve: false,
         },
         clocks: vec![Clock::default(); usize::from(replicas)],

@@ -267,6 +267,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "liveness/hung-disk-hands-over",
         "liveness/hung-witness",
         "liveness/lagging-hub",
+        "liveness/long-link",
         "liveness/narrow-elections",
         "liveness/overload",
         "liveness/overload-slow-syncs",

@@ -30,7 +30,9 @@ impl ShrinkSearch<'_> {
             .scribe
             .minimal_file(&self.best)
             .without(|(section, key)| {
-                section == "network" || (section == "disk" && key != "capacity" && key != "reserve")
+                section == "network"
+                    || (section == "disk"
+                        && !["capacity", "reserve", "at-budget"].contains(&key.as_str()))
             });
         let Some(quiet) = self.case.scribe.read(&quiet.text()) else {
             return;

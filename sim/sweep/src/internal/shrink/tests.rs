@@ -266,8 +266,8 @@ fn overrides_reproduce_the_background_faults() {
         overridden.faults
     );
     assert_eq!(
-        (&original.digest, &original.message),
-        (&overridden.digest, &overridden.message)
+        (&original.digest, &original.check),
+        (&overridden.digest, &overridden.check)
     );
     assert_ne!(original.digest, of(&quiet).digest);
 }

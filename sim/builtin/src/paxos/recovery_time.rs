@@ -1,0 +1,58 @@
+//! The time that the engine's limits add to a recovery.
+
+use synod_adapter::internal::RunLimits;
+use synod_adapter::process::Setup;
+use synod_adapter::time::Span;
+
+/// The time for which a boot retries an unreadable sector.
+const READ_RETRY_TIME: Span = Span::from_millis(3750);
+
+/// Returns the time by which `limits` extend a run's deadlines.
+pub(super) fn allowance(setup: &Setup, limits: &RunLimits<'_>) -> Span {
+    // A boot halts if a further file has become unreadable during its retries, and the next one starts over.
+    let boot = if limits.has_unreadable_sectors {
+        READ_RETRY_TIME
+    } else {
+        Span(0)
+    };
+    boot + download_time(setup, limits) + queueing_time(limits)
+}
+
+/// Returns the time in which the open requests pass through a queue that knobs have shortened.
+///
+/// A client that the full queue refuses tries the other replicas, of which some may never answer.
+fn queueing_time(limits: &RunLimits<'_>) -> Span {
+    let RunLimits { data, least, .. } = *limits;
+    let by_bytes = least("queued-bytes").map(|bytes| (bytes / data.value_bytes).max(1));
+    let capacity = by_bytes.into_iter().chain(least("queue")).min();
+    let turns = capacity.map_or(0, |it| data.open_requests / it);
+    Span(turns * limits.attempt_timeout.0 / 4)
+}
+
+/// Returns the duration of a snapshot download that knobs restrict, or 0 if none does.
+fn download_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
+    let RunLimits {
+        data,
+        fetch_time,
+        least,
+        ..
+    } = *limits;
+    let chunk_limits = [least("message-bytes"), least("snapshot-chunk-bytes")]
+        .into_iter()
+        .flatten();
+    let chunk_bytes = chunk_limits.fold(setup.knobs.message.into(), u64::min);
+    let window = least("download-window-bytes").map(|bytes| (bytes / chunk_bytes).max(1));
+    let window = window
+        .into_iter()
+        .chain(least("download-window-chunks"))
+        .min();
+    // A source without room for a request drops it, so that about every second one times out.
+    let drops = least("extents").or(least("extent-waiters")).is_some();
+    let per_chunk = match window {
+        Some(1) => fetch_time.0,
+        _ if drops => fetch_time.0 + setup.knobs.retransmit.0 / 2,
+        Some(window) => fetch_time.0 / window,
+        None => 0,
+    };
+    Span(data.entry_bytes / chunk_bytes * per_chunk)
+}

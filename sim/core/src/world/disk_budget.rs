@@ -1,0 +1,28 @@
+//! Runs with `disk.at-budget`: each disk is exactly as large as the budget that its engine is given.
+//!
+//! The engine names the budget for the data that the plan can store. It must keep to that budget, so every
+//! `NoSpace` error that no fault injects fails the run.
+
+use synod_adapter::ids::Node;
+use synod_adapter::internal::DiskBudget;
+use synod_adapter::process::{Setup, Subject};
+use synod_scenario::internal::plan::Plan;
+
+use super::drawn_limits::data_bound;
+
+/// The results of the `disk-budget` check.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct BudgetCheck {
+    /// The number of operations that have completed on a disk of exactly the budget.
+    pub checked: u64,
+    /// The first operation for which such a disk had no space: its replica and its kind.
+    pub first: Option<(Node, &'static str)>,
+}
+
+/// Returns the budget of each replica, if the plan asks for one and the engine has one. It is at most
+/// `disk.capacity`.
+pub(super) fn of(plan: &Plan, subject: &dyn Subject, setup: &Setup) -> Option<DiskBudget> {
+    let formula = subject.declared_platform().disk_budget;
+    let formula = formula.filter(|_| plan.disk.at_budget && subject.workload().is_none())?;
+    Some(formula(setup, data_bound(plan), plan.disk.capacity))
+}
