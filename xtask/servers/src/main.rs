@@ -66,7 +66,7 @@ enum Task {
     },
     /// Check that a rolling upgrade under load, with a rollback, loses and repeats no write
     Upgrade {
-        /// The build that creates the cluster. It must be of an older version
+        /// The build of an earlier release, which creates the cluster
         #[arg(long, value_name = "PATH")]
         old: PathBuf,
     },

@@ -1,4 +1,4 @@
-//! A rolling upgrade under load, with a rollback, and then the raise of the versions.
+//! A rolling upgrade under load, with a rollback, and then the raise of the versions if they differ.
 
 use std::path::Path;
 
@@ -15,33 +15,17 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     let (old, new) = (cluster.program.clone(), resolve(new)?);
     let (load, before) = (Load::start(cluster)?, version(cluster)?);
     await_snapshots(cluster)?;
-    for node in 0..NODES {
-        restart(cluster, &load, node, &new)?;
-        expect_old_commands(cluster)?;
+    let has_newest_commands = Connection::open(cluster.resp_port(0))?
+        .expect("MSETNX probe value", ":1")
+        .is_ok();
+    if has_newest_commands {
+        println!("both builds have the cluster and machine versions {before:?}");
+        for program in [&new, &old, &new] {
+            (0..NODES).try_for_each(|node| restart(cluster, &load, node, program))?;
+        }
+    } else {
+        upgrade_and_raise(cluster, &load, (&old, &new), before)?;
     }
-
-    restart(cluster, &load, 0, &old)?;
-    cluster.program.clone_from(&new);
-    // The leader decides, and only a new one knows of the higher version.
-    lead(cluster, 1)?;
-    if cluster.run("raise-version --timeout 5s").is_ok() {
-        return Err(
-            "raise-version succeeded with an old node; do the builds differ in their version?"
-                .into(),
-        );
-    }
-    restart(cluster, &load, 0, &new)?;
-    expect_old_commands(cluster)?;
-    if version(cluster)? != before {
-        return Err("the version rose before all nodes were upgraded".into());
-    }
-
-    cluster.run("raise-version")?;
-    let after = retry(|| match version(cluster)? {
-        after if after > before => Ok(after),
-        _ => Err(format!("the version stays at {before:?}").into()),
-    })?;
-    println!("raised the cluster and machine versions from {before:?} to {after:?}");
     let mut connection = Connection::open(cluster.resp_port(0))?;
     connection.expect("SET lasting value PX 3600000", "+OK")?;
     connection.expect("MSETNX early value", ":1")?;
@@ -55,6 +39,43 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     connection.expect("PERSIST lasting", ":1")?;
     load.check()?;
     cluster.compare_digests()
+}
+
+/// Upgrades from a build whose versions are `before`, rolls one node back on the way, and raises the versions.
+fn upgrade_and_raise(
+    cluster: &mut Cluster,
+    load: &Load,
+    (old, new): (&Path, &Path),
+    before: [u64; 2],
+) -> Result {
+    for node in 0..NODES {
+        restart(cluster, load, node, new)?;
+        expect_old_commands(cluster)?;
+    }
+
+    restart(cluster, load, 0, old)?;
+    new.clone_into(&mut cluster.program);
+    // The leader decides, and only a new one knows of the higher version.
+    lead(cluster, 1)?;
+    if cluster.run("raise-version --timeout 5s").is_ok() {
+        return Err(
+            "raise-version succeeded with an old node; do the builds differ in their version?"
+                .into(),
+        );
+    }
+    restart(cluster, load, 0, new)?;
+    expect_old_commands(cluster)?;
+    if version(cluster)? != before {
+        return Err("the version rose before all nodes were upgraded".into());
+    }
+
+    cluster.run("raise-version")?;
+    let after = retry(|| match version(cluster)? {
+        after if after > before => Ok(after),
+        _ => Err(format!("the version stays at {before:?}").into()),
+    })?;
+    println!("raised the cluster and machine versions from {before:?} to {after:?}");
+    Ok(())
 }
 
 /// Restarts a node with this build, and lets it lead until every node has taken a snapshot.
