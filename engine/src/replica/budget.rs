@@ -133,6 +133,22 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         })
     }
 
+    /// Whether this replica cannot keep up with its cluster. One that is only low on space can vote and lead.
+    pub(super) fn is_out_of_space(&self) -> bool {
+        (self.budget.as_ref()).is_some_and(|it| it.own.is_stuck || it.outgrown_until.is_some())
+    }
+
+    /// Returns the `peers` that may have more room than this replica.
+    pub(super) fn with_more_room(&self, peers: NodeSet) -> NodeSet {
+        let has_more = |peer: &NodeId| {
+            self.budget.as_deref().is_none_or(|it| {
+                let report = it.peers.of(*peer);
+                !report.is_final || report.room > it.own.room
+            })
+        };
+        peers.ascending().filter(has_more).collect()
+    }
+
     /// Whether the log waits for a compaction.
     pub(super) fn is_log_waiting(&self) -> bool {
         self.budget.as_ref().is_some_and(|it| it.own.is_waiting)

@@ -201,7 +201,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     fn send_hello(&mut self, peer: NodeId, wants_reply: bool) {
-        let is_healthy = !self.repair.is_running() && !self.is_low_on_space();
+        let is_healthy = !self.repair.is_running() && !self.is_out_of_space();
         self.report_room(Destination::One(peer));
         let (eras, core) = (&self.eras, &mut self.core);
         let hello = self
