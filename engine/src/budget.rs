@@ -36,7 +36,9 @@ impl Formula {
 
     /// Returns the space of a file with this length. A name takes a sector.
     pub(crate) const fn file_bytes(self, length: u64) -> u64 {
-        length.next_multiple_of(self.block_bytes) + SECTOR as u64
+        // A block is a power of two, and each step of a node calls this several times.
+        let mask = self.block_bytes.wrapping_sub(1);
+        (length.wrapping_add(mask) & !mask).wrapping_add(SECTOR as u64)
     }
 
     /// Returns the space that a segment takes for its header and its padding.

@@ -129,6 +129,11 @@ impl<'a> Disk<'a> {
         self.with_ledger(|ledger, _| ledger.set_goals(goals));
     }
 
+    /// Lets the files exceed a configured budget by `bytes`.
+    pub(crate) fn set_loan(&mut self, bytes: u64) {
+        self.with_ledger(|ledger, _| ledger.set_loan(bytes));
+    }
+
     /// Keeps the ballast from giving up space for `file`, in place of the last such file.
     pub(crate) fn set_optional(&mut self, file: FileName) {
         self.with_ledger(|ledger, _| ledger.set_optional(file));

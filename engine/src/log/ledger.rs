@@ -45,8 +45,10 @@ pub(crate) struct Goals {
 #[derive(Clone, Debug)]
 pub(crate) struct Ledger {
     pub formula: Formula,
-    /// The configured budget.
+    /// The configured budget, plus `loan_bytes`.
     limit_bytes: Option<u64>,
+    /// The space beyond a configured budget for files that were written under a larger one.
+    loan_bytes: u64,
     goals: Goals,
     ballast: Ballast,
     /// A file that the node can do without, and that gets no space from the ballast.
@@ -114,6 +116,7 @@ impl Ledger {
         Self {
             formula,
             limit_bytes,
+            loan_bytes: 0,
             goals: Goals::default(),
             ballast: Ballast::new(formula.block_bytes, limit_bytes.is_some()),
             optional: None,
@@ -139,6 +142,20 @@ impl Ledger {
         self.limit_bytes
     }
 
+    pub(crate) const fn loan_bytes(&self) -> u64 {
+        self.loan_bytes
+    }
+
+    pub(super) fn set_loan(&mut self, bytes: u64) {
+        let old = std::mem::replace(&mut self.loan_bytes, bytes);
+        self.limit_bytes = self.limit_bytes.map(|it| (it - old).saturating_add(bytes));
+    }
+
+    /// Whether a configured budget keeps the node from space that the disk may have.
+    pub(crate) fn is_bound_by_limit(&self) -> bool {
+        self.limit_bytes.is_some() && !self.ballast.is_refused()
+    }
+
     pub(crate) const fn ballast_bytes(&self) -> u64 {
         self.ballast.held_bytes()
     }
@@ -149,8 +166,7 @@ impl Ledger {
 
     /// Returns the least and the most space that the node holds.
     pub(crate) fn held_bytes(&self) -> (u64, u64) {
-        let is_certain = self.limit_bytes.is_some() && !self.ballast.is_refused();
-        let files = if is_certain {
+        let files = if self.is_bound_by_limit() {
             self.used_bytes
         } else {
             self.written_bytes

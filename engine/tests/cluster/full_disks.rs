@@ -1,9 +1,10 @@
 //! A node compacts its log before its disk is full, refuses writes that cannot fit, and still deletes.
 
 use synod_engine::config::Config;
-use synod_engine::ids::SessionId;
+use synod_engine::ids::{NodeId, SessionId};
 use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
+use synod_engine::membership::{MemberId, MembershipChange};
 use synod_engine::message::{Outcome, Request};
 use synod_engine::notification::Notification;
 use synod_engine::options::Options;
@@ -365,4 +366,42 @@ fn large_value_is_committed_with_followers_that_know_no_room() {
         cluster.start(node);
     }
     assert!(put_large(&mut cluster, session, 0));
+}
+
+#[test]
+fn full_cluster_transfers_its_leadership_and_replaces_a_member() {
+    let (mut cluster, _) = filled(&[256 * KIB; 3]);
+    cluster.run(2000);
+    assert!((0..3).all(|node| cluster.node(node).is_low_on_space()));
+    let target = Some(NodeId(1));
+    let transfer = cluster.operate(0, |node, now, out| {
+        node.transfer_leadership(now, target, out)
+    });
+    assert_eq!(transfer.ok(), target);
+    cluster.run(100);
+    assert_eq!(elections(&cluster), 2);
+
+    let new = cluster.format_new_member(2);
+    let [first, second] = [0, 1].map(|node| MemberId::founder(NodeId(node)));
+    let change = MembershipChange::new(0, [first, second, new]);
+    assert_eq!(cluster.reconfigure(&change), Ok(()));
+}
+
+#[test]
+fn node_whose_budget_is_lowered_below_its_state_deletes_and_returns_to_the_budget() {
+    const BUDGET: usize = 256 * KIB;
+    for (nodes, keys) in [(1, 120), (1, 200), (3, 400)] {
+        let (mut cluster, session) = with_capacity(config_of(nodes), PLENTY);
+        assert!((0..keys).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+        for node in 0..nodes.into() {
+            cluster.machines[node].options.disk_budget_bytes = Some(BUDGET as u64);
+            cluster.start(node);
+        }
+        assert!(!put(&mut cluster, session, keys, 1000), "{keys}");
+        let session = delete_keys(&mut cluster, keys - 20);
+        assert!((keys..keys + 300).all(|sequence| put(&mut cluster, session, sequence, 10)));
+        for machine in &cluster.machines {
+            assert!(machine.directory.used() <= BUDGET, "{keys}");
+        }
+    }
 }

@@ -62,6 +62,31 @@ impl Space {
     }
 }
 
+/// Returns the room of a configured budget.
+fn configured_room(needs: LogNeeds, ledger: &Ledger) -> Option<u64> {
+    let bytes = ledger.limit_bytes()? - ledger.loan_bytes();
+    Some(
+        ledger
+            .formula
+            .room_of_budget(bytes.saturating_sub(needs.fixed_bytes)),
+    )
+}
+
+/// Returns how far the files may exceed a configured budget that has been lowered. Without that loan, a `state`
+/// whose snapshot does not fit could not shrink once the log `is_stuck`.
+fn wanted_loan(state: u64, needs: LogNeeds, is_stuck: bool, ledger: &Ledger) -> u64 {
+    let (formula, loan) = (ledger.formula, ledger.loan_bytes());
+    let has_space = ledger.unused_of_limit() >= loan + formula.free_for(state);
+    if loan > 0 {
+        let is_needed = !has_space || Some(state) > configured_room(needs, ledger);
+        if is_needed { loan } else { 0 }
+    } else if is_stuck && !has_space && ledger.is_bound_by_limit() {
+        ledger.held_bytes().0 + formula.budget_for(state + needs.blocked_bytes.unwrap_or(0))
+    } else {
+        0
+    }
+}
+
 impl OpenStore {
     /// Updates the goals of the ledger, and returns a request or a report for the replica if one is due.
     pub(super) fn manage_space(
@@ -105,7 +130,9 @@ impl OpenStore {
         let lacks_allowance =
             needs.blocked_bytes.is_some() && disk.potential_allowance() < Some(blocked);
         let is_waiting = needs.bytes_left.map_or(lacks_allowance, |left| left == 0);
-        let is_short = is_exhausted && wanted > self.space.room;
+        // The log can do with less than it wants.
+        let is_short =
+            is_exhausted && compaction.wanted_room.max(state + blocked) > self.space.room;
         let is_pressed = is_waiting || (is_short && self.space.final_room.is_none());
         let is_snapshot_stuck = self.snapshots.lacks_space(disk);
         if (is_waiting || is_short || is_snapshot_stuck || disk.potential_allowance().is_none())
@@ -147,11 +174,18 @@ impl OpenStore {
             "the ballast has reached its goal, but the room is {} of {wanted} bytes",
             self.space.room
         );
+        let is_stuck = is_log_stuck || is_snapshot_stuck;
+        let loan = wanted_loan(state, needs, is_stuck, ledger);
+        if loan != ledger.loan_bytes() {
+            disk.set_loan(loan);
+            return self.manage_space(compaction, disk, probe);
+        }
+        let most = configured_room(needs, ledger).filter(|_| loan > 0);
         let report = SpaceReport {
-            room: self.space.room,
-            is_final: self.space.final_room.is_some(),
+            room: self.space.room.min(most.unwrap_or(u64::MAX)),
+            is_final: self.space.final_room.is_some() || loan > 0,
             is_waiting: is_waiting && step == Step::Wait,
-            is_stuck: is_log_stuck || is_snapshot_stuck,
+            is_stuck,
         };
         (std::mem::replace(&mut self.space.reported, report) != report)
             .then_some(StoreEvent::Space(report))
@@ -166,9 +200,6 @@ impl OpenStore {
                     .pending_bytes()
                     .min(Formula::in_sectors(room))
         };
-        // A replica that returns after a long time may need the largest snapshot that its budget allows.
-        let largest_room =
-            |limit: u64| formula.room_of_budget(limit.saturating_sub(needs.fixed_bytes));
         let beside = |bytes| formula.budget_for(wanted.max(room)).saturating_sub(bytes);
         // The older snapshot holds space as well, but the log must have its allowance without a removal.
         let least = formula.free_for(wanted.max(room))
@@ -180,14 +211,22 @@ impl OpenStore {
             .snapshots
             .retained_bytes()
             .min(certain.saturating_sub(needs.fixed_bytes));
+        let reserved_of_limit = match (ledger.limit_bytes(), ledger.loan_bytes()) {
+            (None, _) => 0,
+            // A replica that returns after a long time may need the largest snapshot that its budget allows.
+            (Some(_), 0) => configured_room(needs, ledger).map_or(0, reserved),
+            // A loan is for the snapshots, so the log stays as short as the budget would keep it.
+            (Some(limit), loan) => {
+                let allowance = (limit - loan) / 4 + needs.blocked_bytes.unwrap_or(0);
+                reserved(room).max(ledger.unused_of_limit().saturating_sub(allowance))
+            }
+        };
         Goals {
             ballast_bytes: beside(snapshots)
                 .max(least)
                 .min(beside(self.snapshots.newest().0)),
             reserved_bytes: reserved(room),
-            reserved_of_limit: ledger
-                .limit_bytes()
-                .map_or(0, |limit| reserved(largest_room(limit))),
+            reserved_of_limit,
         }
     }
 
