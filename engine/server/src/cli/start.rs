@@ -75,9 +75,9 @@ pub(super) struct Arguments {
     /// setting applies [default: a quarter of the memory that the process may use]
     #[arg(long, env = "SYNOD_KV_QUOTA", value_name = "SIZE")]
     quota: Option<ByteSize>,
-    /// The most disk space for the node's files, such as 10GiB. The state can take a little less than half of it.
-    /// Give all nodes the same [default: as much as the node needs, until the disk is full]
-    #[arg(long, env = "SYNOD_KV_DISK_BUDGET", value_name = "SIZE")]
+    /// The most disk space for the node's files, such as 10GiB, and at least 1MiB. The state can take from a third
+    /// to nearly half of it. Give all nodes the same [default: as much as the node needs, until the disk is full]
+    #[arg(long, env = "SYNOD_KV_DISK_BUDGET", value_name = "SIZE", value_parser = disk_budget)]
     disk_budget: Option<ByteSize>,
     /// Exit at once when standard input closes
     #[arg(long, hide = true)]
@@ -86,6 +86,13 @@ pub(super) struct Arguments {
     security: Security,
     #[command(flatten, next_help_heading = "Tuning")]
     tuning: Tuning,
+}
+
+fn disk_budget(text: &str) -> Result<ByteSize> {
+    let size: ByteSize = text.parse()?;
+    (size >= ByteSize::mib(1))
+        .then_some(size)
+        .ok_or_else(|| "it must be at least 1MiB".into())
 }
 
 #[derive(clap::Args)]
@@ -429,15 +436,12 @@ fn explain(error: HostError, dir: &Path) -> String {
         // The engine names its settings as fields, and this program as flags.
         HostError::Settings(reason) => ["election_min", "election_max", "heartbeat", "lease"]
             .iter()
-            .fold(
-                reason.replace("`disk_budget_bytes`", "--disk-budget"),
-                |text, name| {
-                    text.replace(
-                        &format!("`{name}`"),
-                        &format!("--{}", name.replace('_', "-")),
-                    )
-                },
-            ),
+            .fold(reason, |text, name| {
+                text.replace(
+                    &format!("`{name}`"),
+                    &format!("--{}", name.replace('_', "-")),
+                )
+            }),
         HostError::Halted {
             halt: Halt::PromiseLost | Halt::LogDamaged { .. } | Halt::SnapshotLost,
             ..
