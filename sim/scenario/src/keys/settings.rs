@@ -232,7 +232,7 @@ pub static DISK: Table = Table::new(
         /// engine asks for to hold the data of the run, but at most `capacity`. The `disk-budget` check then fails
         /// at any lack of space that no fault injects.
         ///
-        /// Only the built-in engines have a budget, and only with the built-in workload.
+        /// Only the multi-Paxos engine has a budget, and only with the built-in workload. Other subjects ignore this key.
         ///
         /// Default: `false`
         "at-budget": ValueKind::Flag;
