@@ -212,15 +212,17 @@ impl Recovery {
             return Some(Err(Halt::TwoValuesChosen(slot)));
         }
         if let Some(trial) = &mut self.disk_test {
-            match trial.on_disk(op, &result, disk)? {
+            let has_failed = match trial.on_disk(op, &result, disk)? {
                 Progress::Step(_) => return None,
-                Progress::Failed(_) => {
-                    disk.remove(numbered_name("tmp-", self.number - 1));
-                    return Some(self.evaluate(probe));
-                }
-                Progress::Done => {}
-            }
+                Progress::Failed(_) => true,
+                Progress::Done => false,
+            };
+            // A repair continues this recovery, and a finished test would take its completions.
             self.disk_test = None;
+            if has_failed {
+                disk.remove(numbered_name("tmp-", self.number - 1));
+                return Some(self.evaluate(probe));
+            }
             self.rounds += 1;
             if self.unreadable_means_corrupt() {
                 return Some(self.evaluate(probe));
@@ -280,7 +282,7 @@ impl Recovery {
     /// Revokes [`skip_loading`](Self::skip_loading) after a result. Returns whether there is a
     /// snapshot to load, in which case another result follows.
     pub(crate) fn load_after_all(&mut self, disk: &mut Disk<'_>) -> bool {
-        (self.wants_state, self.disk_test) = (true, None);
+        self.wants_state = true;
         self.load_newest(disk)
     }
 
