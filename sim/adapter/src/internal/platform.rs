@@ -70,6 +70,8 @@ pub struct RunLimits<'a> {
     pub data: DataBound,
     /// The mean time of a round trip and a disk read.
     pub fetch_time: Span,
+    /// The mean time of a round trip, a write and an fsync.
+    pub commit_time: Span,
     /// The time for which a client waits for a replica that does not answer.
     pub attempt_timeout: Span,
     /// Whether a fault makes sectors unreadable.

@@ -15,7 +15,15 @@ pub(super) fn allowance(setup: &Setup, limits: &RunLimits<'_>) -> Span {
     } else {
         Span(0)
     };
-    boot + download_time(setup, limits) + queueing_time(limits)
+    boot + download_time(setup, limits) + queueing_time(limits) + pipeline_time(setup, limits)
+}
+
+/// Returns the time in which the open requests, and as many that follow them, pass through a narrow pipeline.
+fn pipeline_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
+    let commands = u64::from(setup.knobs.window) * u64::from(setup.knobs.batch);
+    let rounds = 2 * limits.data.open_requests / commands.max(1);
+    // A healed quorum has no spare member, so each round waits for the slowest disk.
+    Span(rounds * 2 * limits.commit_time.0)
 }
 
 /// Returns the time in which the open requests pass through a queue that knobs have shortened.

@@ -20,9 +20,11 @@ pub(crate) fn recovery_allowance(plan: &Plan, subject: &dyn Subject, setup: &Set
         let drawn = plan.knobs.iter().filter(|((knob, _), _)| *knob == name);
         drawn.flat_map(|(_, values)| values).copied().min()
     };
+    let fetch_time = Span(2 * plan.network.latency.mean().0) + plan.disk.access.mean();
     let limits = RunLimits {
         data: data_bound(plan),
-        fetch_time: Span(2 * plan.network.latency.mean().0) + plan.disk.access.mean(),
+        fetch_time,
+        commit_time: fetch_time + plan.disk.sync.mean(),
         attempt_timeout: plan.workload.attempt_timeout,
         has_unreadable_sectors: plan.faults().any(|it| it.kind() == "sector-error"),
         least: &least,
