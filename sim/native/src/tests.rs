@@ -307,7 +307,7 @@ fn sockets_of_the_host_are_out_of_reach() {
 #[test]
 fn limits_of_the_runner_are_named() {
     let error = |script| format!("{:?}", boot(&mut empty_disk(), 0, &shell(script)).0);
-    assert!(error("perl -e 'msgget 0, 0'").contains("the system call `msgget`"));
+    assert!(error("perl -e 'syscall 56, 0x411, 0, 0, 0, 0'").contains("`clone` with the flags"));
     assert!(error("while :; do :; done").contains("without a system call"));
 }
 

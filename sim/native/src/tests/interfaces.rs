@@ -88,3 +88,19 @@ fn netlink_lists_the_loopback_address_first() {
            show unpack("x4 SSL x4 C4 L SS C4", $reply)"#,
     ));
 }
+
+#[test]
+fn mincore_tells_mapped_pages_from_others() {
+    assert_same_as_linux(&perl(
+        r#"$page = syscall(9, 0, 8192, 3, 0x8022, -1, 0); syscall(11, $page + 4096, 4096);
+           show syscall(27, $page, 4096, $vector = "ab"), unpack("C2", $vector);
+           for ($page + 4096, $page + 1) { show syscall(27, $_, 1, $vector), $! }"#,
+    ));
+}
+
+#[test]
+fn a_write_hint_is_validated() {
+    assert_same_as_linux(&perl(
+        r#"open F, ">f"; for (2, 6) { $! = 0; show syscall(72, fileno F, 1036, $hint = pack "Q", $_), $! }"#,
+    ));
+}

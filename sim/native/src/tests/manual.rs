@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::kernel::calls::table::{NOTES, PRIVILEGED, REFUSED};
+use syscalls::Sysno;
+
+use crate::kernel::calls::table::{NEWEST, NOTES, PRIVILEGED, REFUSED, UNIMPLEMENTED};
 use crate::kernel::fs::proc::{MACHINE_FILES, PROCESS_FILES};
 
 const PAGE: &str = concat!(
@@ -22,6 +24,17 @@ fn list(names: impl IntoIterator<Item = impl ToString>) -> String {
 }
 
 #[test]
+fn every_call_of_linux_has_one_row() {
+    let performed_by_linux = [Sysno::brk, Sysno::mremap, Sysno::munmap];
+    let mut listed = [PRIVILEGED, UNIMPLEMENTED, &performed_by_linux].concat();
+    listed.extend(NOTES.iter().flat_map(|row| row.0));
+    listed.extend(REFUSED.iter().flat_map(|row| row.1));
+    for call in Sysno::iter().filter(|call| *call <= NEWEST) {
+        assert_eq!(listed.iter().filter(|it| **it == call).count(), 1, "{call}");
+    }
+}
+
+#[test]
 fn the_generated_list_of_calls_is_up_to_date() {
     let mut by_note = BTreeMap::<String, Vec<_>>::new();
     let refused = REFUSED
@@ -34,13 +47,7 @@ fn the_generated_list_of_calls_is_up_to_date() {
     {
         by_note.entry(note).or_default().extend(calls);
     }
-    let complete = list(
-        by_note
-            .remove("")
-            .unwrap()
-            .iter()
-            .map(syscalls::Sysno::name),
-    );
+    let complete = list(by_note.remove("").unwrap().iter().map(Sysno::name));
     let mut rows = Vec::from_iter(
         by_note
             .iter()
@@ -52,10 +59,12 @@ fn the_generated_list_of_calls_is_up_to_date() {
         "{}{MARKER}\n| call | difference from Linux |\n|---|---|\n{}\n\
          These calls have no limits of their own: {complete}.\n\n\
          These fail with `EPERM`, as for any ordinary user: {}.\n\n\
+         These fail with `ENOSYS`, as on Linux 6.1: {}.\n\n\
          `/proc` has {}.\n\n`/proc/PID` has `cwd`, `exe`, `fd`, `root` and `task`, and the files {}.\n",
         old.split_once(MARKER).unwrap().0,
         rows.concat(),
         list(PRIVILEGED),
+        list(UNIMPLEMENTED),
         list(MACHINE_FILES.iter().map(|file| file.0)),
         list(PROCESS_FILES.iter().map(|file| file.0))
     );

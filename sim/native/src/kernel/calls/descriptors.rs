@@ -23,6 +23,10 @@ const PIPE_BYTES_MAX: u64 = 1 << 20;
 /// The size of the kernel's `termios`, which is smaller than that of the C library.
 const TERMIOS_BYTES: usize = 36;
 
+const F_SET_RW_HINT: i32 = 1036;
+/// `RWH_WRITE_LIFE_EXTREME`.
+const LAST_RW_HINT: u64 = 5;
+
 pub(super) fn close(kernel: &mut Kernel, call: &Call, fd: Fd) -> Outcome {
     let closed = kernel.tasks[call.process]
         .descriptors
@@ -129,6 +133,7 @@ pub(super) fn fcntl(
             }
             return Ok(pipe.capacity as u64);
         }
+        F_SET_RW_HINT => require(call.memory.words(argument)? <= [LAST_RW_HINT], EINVAL)?,
         _ => return kernel.refuse(call, format!("command {command} of `fcntl`"), EINVAL),
     }
     Ok(0)

@@ -123,6 +123,17 @@ pub(super) fn msync(
     Ok(0)
 }
 
+pub(super) fn mincore(call: &Call, address: Address, length: u64, vector: Address) -> Outcome {
+    // Linux checks the arguments, but its answer depends on the host.
+    call.memory
+        .perform(Sysno::mincore, [address.0, length, vector.0, 0, 0, 0])??;
+    let (pages, ones) = (length.div_ceil(PAGE), [1; PAGE as usize]);
+    for at in (0..pages).step_by(ones.len()) {
+        call.output(vector + at, &ones[..PAGE.min(pages - at) as usize])?;
+    }
+    Ok(0)
+}
+
 /// Linux itself follows the advice that changes what a process reads.
 pub(super) fn madvise(kernel: &mut Kernel, call: &Call, address: Address, advice: i32) -> Outcome {
     require(address.0.is_multiple_of(PAGE), EINVAL)?;

@@ -1,7 +1,7 @@
 //! Every system call that the kernel knows: its arguments, its properties, its limits and its handler.
 //!
 //! A row is `name(arguments) [PROPERTIES] "how it differs from Linux" => handler;`. The manual's list of
-//! calls is generated from the rows. Any other call ends the simulation with an error that names it.
+//! calls is generated from the rows. Every other call of Linux 6.1 is in one of the lists of calls that fail.
 
 use libc::{AT_REMOVEDIR, AT_SYMLINK_NOFOLLOW};
 use nix::errno::Errno::{self, EINVAL, ENOSYS, EOPNOTSUPP, EPERM};
@@ -33,24 +33,47 @@ pub(crate) const POLLS: u8 = 4;
 /// A signal handler interrupts the call even with `SA_RESTART`, as signal(7) lists.
 pub(crate) const NEVER_RESTARTS: u8 = 8;
 
-/// The calls that fail although Linux has them. Some kernels or file systems do too, so programs have a fallback.
+/// The calls that fail although Linux has them. Some kernels, containers or file systems do too, so programs have a fallback.
 #[rustfmt::skip]
 pub(crate) const REFUSED: &[(Errno, &[Sysno])] = &[
     (ENOSYS, &[
-        Sysno::get_mempolicy, Sysno::inotify_init, Sysno::inotify_init1, Sysno::io_setup, Sysno::io_uring_setup, Sysno::mbind,
-        Sysno::mincore, Sysno::openat2, Sysno::perf_event_open, Sysno::pkey_alloc, Sysno::process_madvise, Sysno::sched_getattr,
-        Sysno::sched_setattr, Sysno::set_mempolicy,
+        Sysno::fanotify_init, Sysno::fanotify_mark, Sysno::futex_waitv, Sysno::get_mempolicy, Sysno::get_robust_list,
+        Sysno::getdents, Sysno::inotify_add_watch, Sysno::inotify_init, Sysno::inotify_init1, Sysno::inotify_rm_watch,
+        Sysno::io_cancel, Sysno::io_destroy, Sysno::io_getevents, Sysno::io_pgetevents, Sysno::io_setup, Sysno::io_submit,
+        Sysno::io_uring_enter, Sysno::io_uring_register, Sysno::io_uring_setup, Sysno::landlock_add_rule,
+        Sysno::landlock_create_ruleset, Sysno::landlock_restrict_self, Sysno::mbind, Sysno::memfd_secret, Sysno::migrate_pages,
+        Sysno::modify_ldt, Sysno::move_pages, Sysno::mq_getsetattr, Sysno::mq_notify, Sysno::mq_open, Sysno::mq_timedreceive,
+        Sysno::mq_timedsend, Sysno::mq_unlink, Sysno::msgctl, Sysno::msgget, Sysno::msgrcv, Sysno::msgsnd, Sysno::openat2,
+        Sysno::perf_event_open, Sysno::pkey_alloc, Sysno::pkey_free, Sysno::pkey_mprotect, Sysno::process_madvise,
+        Sysno::process_mrelease, Sysno::quotactl, Sysno::quotactl_fd, Sysno::remap_file_pages, Sysno::restart_syscall,
+        Sysno::sched_getattr, Sysno::sched_setattr, Sysno::seccomp, Sysno::semctl, Sysno::semget, Sysno::semop, Sysno::semtimedop,
+        Sysno::set_mempolicy, Sysno::set_mempolicy_home_node, Sysno::sysfs, Sysno::uselib, Sysno::ustat,
     ]),
     (EINVAL, &[Sysno::splice, Sysno::tee, Sysno::vmsplice]),
-    (EOPNOTSUPP, &[Sysno::fsetxattr, Sysno::lsetxattr, Sysno::setxattr]),
-    (EPERM, &[Sysno::ptrace, Sysno::unshare]),
+    (EOPNOTSUPP, &[Sysno::fsetxattr, Sysno::lsetxattr, Sysno::name_to_handle_at, Sysno::setxattr]),
+    (EPERM, &[
+        Sysno::add_key, Sysno::adjtimex, Sysno::bpf, Sysno::clock_adjtime, Sysno::ioperm, Sysno::iopl, Sysno::kcmp, Sysno::keyctl,
+        Sysno::open_tree, Sysno::personality, Sysno::pidfd_getfd, Sysno::process_vm_readv, Sysno::process_vm_writev,
+        Sysno::ptrace, Sysno::request_key, Sysno::syslog, Sysno::unshare, Sysno::userfaultfd,
+    ]),
 ];
 
 /// The calls that fail with `EPERM`, as they do for an ordinary user.
 #[rustfmt::skip]
 pub(crate) const PRIVILEGED: &[Sysno] = &[
-    Sysno::chroot, Sysno::clock_settime, Sysno::mount, Sysno::reboot, Sysno::setdomainname, Sysno::setgroups, Sysno::sethostname,
-    Sysno::setns, Sysno::settimeofday, Sysno::umount2,
+    Sysno::acct, Sysno::chroot, Sysno::clock_settime, Sysno::delete_module, Sysno::finit_module, Sysno::fsconfig, Sysno::fsmount,
+    Sysno::fsopen, Sysno::fspick, Sysno::init_module, Sysno::kexec_file_load, Sysno::kexec_load, Sysno::mount,
+    Sysno::mount_setattr, Sysno::move_mount, Sysno::open_by_handle_at, Sysno::pivot_root, Sysno::reboot, Sysno::setdomainname,
+    Sysno::setgroups, Sysno::sethostname, Sysno::setns, Sysno::settimeofday, Sysno::swapoff, Sysno::swapon, Sysno::umount2,
+    Sysno::vhangup,
+];
+
+/// The calls that fail with `ENOSYS` on Linux 6.1 too. They are obsolete, or were added later.
+#[rustfmt::skip]
+pub(crate) const UNIMPLEMENTED: &[Sysno] = &[
+    Sysno::_sysctl, Sysno::afs_syscall, Sysno::create_module, Sysno::epoll_ctl_old, Sysno::epoll_wait_old, Sysno::get_kernel_syms,
+    Sysno::get_thread_area, Sysno::getpmsg, Sysno::lookup_dcookie, Sysno::nfsservctl, Sysno::putpmsg, Sysno::query_module,
+    Sysno::security, Sysno::set_thread_area, Sysno::tuxcall, Sysno::uprobe, Sysno::uretprobe, Sysno::vserver,
 ];
 
 fn without_handler(kernel: &mut Kernel, call: &Call) -> Outcome {
@@ -61,6 +84,7 @@ fn without_handler(kernel: &mut Kernel, call: &Call) -> Outcome {
     {
         Some((error, _)) => kernel.refuse(call, name, *error),
         None if PRIVILEGED.contains(&call.number) => Err(EPERM.into()),
+        None if UNIMPLEMENTED.contains(&call.number) => Err(ENOSYS.into()),
         None => unsupported(name),
     }
 }
@@ -173,7 +197,7 @@ calls! {
     dup2(old: Fd, new: Fd) => descriptors::dup2(kernel, call, old, new);
     dup3(old: Fd, new: Fd, flags: i32) => descriptors::dup3(kernel, call, old, new, flags);
     fcntl(fd: Fd, command: i32, argument: Address)
-        "Leases, seals, notifications and owners are refused. `O_ASYNC` is ignored. Deadlocks between locks are not detected."
+        "Leases, seals, notifications and owners are refused. `O_ASYNC` and `F_SET_RW_HINT` have no effect. Deadlocks between locks are not detected."
         => descriptors::fcntl(kernel, call, fd, command, argument);
     ioctl(fd: Fd, request: u32, argument: Address) "There are no terminals, but `isatty` holds for `/dev/assertions`. Only the generic requests, and those that describe network interfaces, exist."
         => descriptors::ioctl(kernel, call, fd, request, argument);
@@ -203,6 +227,8 @@ calls! {
     msync(address: Address, length: u64, flags: i32) [FOLLOWS_STORES] => mappings::msync(kernel, call, address, length, flags);
     madvise(address: Address, _length: u64, advice: i32) [QUIET] "Hints have no effect. `MADV_REMOVE` is refused."
         => mappings::madvise(kernel, call, address, advice);
+    mincore(address: Address, length: u64, vector: Address) [QUIET] "Every page counts as resident."
+        => mappings::mincore(call, address, length, vector);
     mlock | mlock2 | mlockall | munlock | munlockall | membarrier() [QUIET] "They have no effect, with one CPU and no swap." => Ok(0);
     shmget(key: i32, size: u64, flags: i32) => shared_memory::shmget(kernel, call, key, size, flags);
     shmat(id: i32, address: Address, flags: i32) => shared_memory::shmat(kernel, call, id, address, flags);
