@@ -49,6 +49,16 @@ pub(crate) struct SharedRegion {
     pub is_writable: bool,
 }
 
+/// A line of `/proc/PID/maps`, without what depends on the host.
+pub(crate) struct Region {
+    pub addresses: Range<u64>,
+    /// As in `rw-p`.
+    pub access: String,
+    pub offset: u64,
+    /// The path of a host's file, a name such as `[heap]`, or empty.
+    pub name: String,
+}
+
 /// The shared memory of a machine that is being copied, by the [object](SharedRegion::object) of the original.
 #[derive(Default)]
 pub(crate) struct CopiedMemory {
@@ -219,6 +229,8 @@ pub(crate) trait AddressSpace {
 
     /// Has Linux perform a call that concerns only this memory.
     fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError>;
+
+    fn regions(&self) -> Result<Vec<Region>, RunnerError>;
 
     fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError>;
 

@@ -54,6 +54,10 @@ impl AddressSpace for PlainMemory {
         Ok(Ok(0))
     }
 
+    fn regions(&self) -> Result<Vec<platform::Region>, RunnerError> {
+        Ok(Vec::new())
+    }
+
     fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError> {
         Ok(Vec::new())
     }

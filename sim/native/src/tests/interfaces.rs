@@ -104,3 +104,23 @@ fn a_write_hint_is_validated() {
         r#"open F, ">f"; for (2, 6) { $! = 0; show syscall(72, fileno F, 1036, $hint = pack "Q", $_), $! }"#,
     ));
 }
+
+#[test]
+fn maps_locate_the_program_its_stack_and_an_anonymous_page() {
+    assert_same_as_linux(&perl(
+        r#"$page = syscall(9, 0, 4096, 5, 0x22, -1, 0); open F, "/proc/self/maps";
+           while (<F>) {
+               ($from, $to, $access, $offset, $device, $inode, $name) = /^(\w+)-(\w+) (\S+) (\w+) (\S+) (\d+) *(.*)$/ or die;
+               show $access, $offset, $inode == (stat $name)[1] if $name eq $^X;
+               show $access, $name if $name eq "[stack]" || hex $from <= $page && $page < hex $to;
+           }"#,
+    ));
+}
+
+#[test]
+fn a_write_to_comm_renames_a_thread() {
+    assert_same_as_linux(&perl(
+        r#"open F, ">", "/proc/self/task/$$/comm"; show syswrite F, "a name that is too long";
+           syscall(157, 16, $name = " " x 16); show unpack "Z*", $name"#,
+    ));
+}

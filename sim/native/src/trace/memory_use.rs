@@ -9,7 +9,7 @@ use nix::unistd::Pid;
 use super::vdso::CLOCK_PAGE;
 use crate::error::RunnerError;
 use crate::kernel::memory::PAGE;
-use crate::kernel::platform::{MEMORY_BYTES, SharedRegion};
+use crate::kernel::platform::{MEMORY_BYTES, Region, SharedRegion};
 
 /// Returns the hard limit on the address space that tracees inherit, if there is one.
 pub(super) fn address_space_limit() -> Option<u64> {
@@ -42,6 +42,8 @@ pub(super) struct Area {
     pub offset: u64,
     /// The inode of a memory file or of anonymous shared memory.
     pub object: Option<u64>,
+    /// The path of a file of the host, a name such as `[heap]`, or empty.
+    pub name: String,
     /// `VmFlags`, which only `smaps` has.
     pub flags: String,
 }
@@ -53,11 +55,13 @@ impl Area {
         let (start, end) = fields.next()?.split_once('-')?;
         let (access, offset, inode) = (fields.next()?, fields.next()?, fields.nth(1)?);
         let is_memory = matches!(fields.next(), Some("/memfd:synod" | "/dev/zero"));
+        let name = line.find(['/', '[']).filter(|_| !is_memory);
         Some(Self {
             addresses: hex(start)?..hex(end)?,
             access: access.to_owned(),
             offset: hex(offset)?,
             object: inode.parse().ok().filter(|_| is_memory),
+            name: name.map_or("", |at| &line[at..]).to_owned(),
             flags: String::new(),
         })
     }
@@ -95,4 +99,29 @@ pub(super) fn shared_regions(pid: Pid) -> io::Result<Vec<SharedRegion>> {
         })
     };
     Ok(areas(pid, "maps")?.into_iter().filter_map(region).collect())
+}
+
+/// Linux joins neighbours by their history, which differs in a copy of a process, so this joins all that it can.
+pub(super) fn regions(pid: Pid) -> io::Result<Vec<Region>> {
+    let mut regions = Vec::<Region>::new();
+    for area in areas(pid, "maps")? {
+        let is_file = area.name.starts_with('/');
+        let offset = if is_file { area.offset } else { 0 };
+        let continues = |last: &&mut Region| {
+            let length = last.addresses.end - last.addresses.start;
+            (last.addresses.end, &last.access, &last.name)
+                == (area.addresses.start, &area.access, &area.name)
+                && (!is_file || last.offset + length == offset)
+        };
+        match regions.last_mut().filter(continues) {
+            Some(last) => last.addresses.end = area.addresses.end,
+            None => regions.push(Region {
+                addresses: area.addresses,
+                access: area.access,
+                offset,
+                name: area.name,
+            }),
+        }
+    }
+    Ok(regions)
 }

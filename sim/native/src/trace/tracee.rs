@@ -24,7 +24,7 @@ use super::{cpu, filter, memory_copy, memory_use, sys, vdso};
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
 use crate::kernel::platform::{
-    AddressSpace, CopiedMemory, Image, Program, Registers, SharedRegion, Trap, USER,
+    AddressSpace, CopiedMemory, Image, Program, Region, Registers, SharedRegion, Trap, USER,
 };
 use crate::kernel::tasks::ThreadId;
 use crate::kernel::text::to_host;
@@ -512,6 +512,10 @@ impl AddressSpace for Tracee {
 
     fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
         self.inject(number, arguments)
+    }
+
+    fn regions(&self) -> Result<Vec<Region>, RunnerError> {
+        Ok(memory_use::regions(self.pid)?)
     }
 
     fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError> {

@@ -72,6 +72,9 @@ pub(super) fn openat(
         }
         Kind::Symlink(_) | Kind::Descriptor(_) => return Err(ELOOP.into()),
         Kind::Socket | Kind::Device(Device::Terminal) => return Err(ENXIO.into()),
+        Kind::File(_) if proc::named_thread(kernel, id).is_some() => {
+            return kernel.open(call, Object::Inode(id), flags);
+        }
         Kind::File(_) if writes => check_writable(kernel, call, id, "")?,
         _ => {}
     }

@@ -1,6 +1,6 @@
 //! Reads, writes and copies, for every kind of open file.
 
-use nix::errno::Errno::{EAGAIN, EBADF, EINVAL, EISDIR, ENOSPC, EOPNOTSUPP, EPIPE, ESPIPE};
+use nix::errno::Errno::{EAGAIN, EBADF, EINVAL, EISDIR, ENOSPC, EOPNOTSUPP, EPIPE, ESPIPE, ESRCH};
 use synod_adapter::Bytes;
 
 use super::messages::{self, Envelope};
@@ -14,7 +14,7 @@ use crate::kernel::fs::sync::SyncRequest;
 use crate::kernel::fs::{content, host, proc};
 use crate::kernel::memory::{Buffers, MILLISECOND};
 use crate::kernel::output::Stream;
-use crate::kernel::{Effect, Kernel, signals};
+use crate::kernel::{Effect, Kernel, signals, text};
 
 /// The alignment that `O_DIRECT` needs.
 const SECTOR: u64 = 512;
@@ -234,6 +234,13 @@ fn write(
             return messages::send(kernel, call, fd, source, &Envelope::default());
         }
         Object::Inode(inode) => match kernel.fs.tree[inode].kind {
+            Kind::File(_) if kernel.fs.tree[inode].volume == Volume::Proc => {
+                let name = text::decode(&source.next(call, length.min(15))?);
+                let id = proc::named_thread(kernel, inode).ok_or(ESRCH)?;
+                let thread = kernel.tasks.threads.get_mut(&id).ok_or(ESRCH)?;
+                require(thread.process == call.process, EINVAL)?;
+                thread.name = name.split('\0').next().unwrap_or_default().to_owned();
+            }
             Kind::File(_) if length > 0 => {
                 return write_file(kernel, call, (id, inode), source, position, flags);
             }

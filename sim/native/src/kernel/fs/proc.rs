@@ -114,7 +114,8 @@ pub(super) fn child(
     let inode = match entry_at(kernel, call, &path)? {
         Entry::Directory(_) if known.is_some() => return known,
         Entry::Directory(_) => Inode::directory().with_permissions(0o555),
-        Entry::File(content) => Inode::file(text::encode(&content)).with_permissions(0o444),
+        Entry::File(content) => Inode::file(text::encode(&content))
+            .with_permissions(if name == "comm" { 0o644 } else { 0o444 }),
         Entry::Link(target) => Inode::symlink(target),
         Entry::Descriptor(file) => Inode::new(Kind::Descriptor(file), 0o700),
     };
@@ -165,6 +166,16 @@ pub(crate) fn refresh(kernel: &mut Kernel, call: &Call, file: InodeId) {
         );
         (old.kind, old.length) = (new.kind, new.length);
     }
+}
+
+/// Returns the thread whose name a write to `file` sets, if that is a `comm`.
+pub(crate) fn named_thread(kernel: &Kernel, file: InodeId) -> Option<ThreadId> {
+    let inode = &kernel.fs.tree[file];
+    if inode.volume != Volume::Proc || inode.permits(libc::W_OK).is_err() {
+        return None;
+    }
+    let folder = kernel.fs.tree.path_of(inode.parent)?;
+    folder.rsplit('/').next()?.parse().ok().map(ThreadId)
 }
 
 /// Returns the text of the link to `file` in `/proc/PID/fd`, unless it has been closed.

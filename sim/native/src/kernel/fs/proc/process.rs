@@ -1,8 +1,9 @@
 //! The files of `/proc/PID`, as in proc_pid(5).
 
-use crate::kernel::fs::DATA;
+use crate::kernel::fs::inode::Volume;
+use crate::kernel::fs::{DATA, host};
 use crate::kernel::memory::{PAGE, TICK};
-use crate::kernel::platform::{STACK_BYTES, USER};
+use crate::kernel::platform::{Region, USER};
 use crate::kernel::signals::{IGNORE, bit};
 use crate::kernel::tasks::{Process, Thread, ThreadId};
 use crate::kernel::{Kernel, text};
@@ -46,8 +47,7 @@ pub(crate) const FILES: &[(&str, Generator)] = &[
     ("comm", |view| format!("{}\n", view.thread.name)),
     ("environ", environment),
     ("limits", limits),
-    // glibc finds the first thread's stack here.
-    ("maps", |_| format!("{:x}-{STACK_END:x} rw-p 00000000 00:00 0 [stack]\n", STACK_END - STACK_BYTES)),
+    ("maps", maps),
     ("mountinfo", |_| mount_info()),
     ("mounts", |_| MOUNTS.map(|fields| fields.join(" ") + " 0 0\n").concat()),
     ("oom_score_adj", |_| "0\n".into()),
@@ -104,6 +104,37 @@ fn limits(view: &View<'_>) -> String {
         "Hard Limit",
         String::from_iter(rows)
     )
+}
+
+fn maps(view: &View<'_>) -> String {
+    // The host fails only once the process is gone, which its next step reports.
+    let regions = view.kernel.memory_of(view.thread.process).regions();
+    let line = |region: &Region| {
+        let Region {
+            addresses,
+            access,
+            offset,
+            name,
+        } = region;
+        let file = match name.as_str() {
+            // The runner has replaced the host's vDSO.
+            "[vdso]" | "[vvar]" | "[vvar_vclock]" | "[vsyscall]" => return None,
+            path if path.starts_with('/') => {
+                format!("00:{:02x} {}", Volume::Host as u8, host::number_of(path))
+            }
+            _ => "00:00 0".to_owned(),
+        };
+        let head = format!(
+            "{:08x}-{:08x} {access} {offset:08x} {file} ",
+            addresses.start, addresses.end
+        );
+        Some(if name.is_empty() {
+            head + "\n"
+        } else {
+            format!("{head:<72} {name}\n")
+        })
+    };
+    regions.iter().flatten().filter_map(line).collect()
 }
 
 fn mount_info() -> String {
