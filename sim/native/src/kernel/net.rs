@@ -5,6 +5,7 @@
 //! end with their [session](sessions). Segments within a machine arrive at once.
 
 pub mod address;
+pub mod listing;
 pub mod local;
 pub mod netlink;
 pub mod options;

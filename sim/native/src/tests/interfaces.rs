@@ -124,3 +124,24 @@ fn a_write_to_comm_renames_a_thread() {
            syscall(157, 16, $name = " " x 16); show unpack "Z*", $name"#,
     ));
 }
+
+#[test]
+fn proc_and_sock_diag_list_a_listener_and_its_connections() {
+    assert_same_as_linux(&perl(
+        r#"use IO::Socket::INET; $listener = IO::Socket::INET->new(LocalAddr => "127.0.0.1", Listen => 4096);
+           $port = $listener->sockport; $client = IO::Socket::INET->new("127.0.0.1:$port"); $server = $listener->accept;
+           syswrite $client, "abc"; recv $server, $_, 1, 2; $hex = sprintf "%04X", $port;
+           %inodes = map { readlink("/proc/self/fd/" . fileno $$_) =~ /(\d+)/, $_ } qw(listener server);
+           open F, "/proc/net/tcp";
+           show sort map { @f = split; $f[1] eq "0100007F:$hex" ? "@f[3, 4] $inodes{$f[9]}" : () } <F>;
+           socket S, 16, 3, 4; send S, pack("LSSLLCCxxLx48", 72, 20, 0x301, 1, 0, 2, 6, 1 << 10), 0;
+           until ($done) {
+               recv S, $reply, 99999, 0;
+               for (; $reply; substr $reply, 0, $length, "") {
+                   ($length, $kind) = unpack "LS", $reply; last if $done = $kind != 20;
+                   @f = unpack "x16 CC xx nn C4 x12 x16 x16 LL x4 L", $reply;
+                   show @f[0, 1, 3 .. 8], $inodes{$f[10]} if $f[2] == $port;
+               }
+           }"#,
+    ));
+}

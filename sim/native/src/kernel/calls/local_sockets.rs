@@ -192,11 +192,10 @@ fn ask_kernel(
         kernel.local_sockets.0[id].name = netlink_name(kernel, call, id);
     }
     kernel.local_sockets.room(id, id)?;
-    let Some(bytes) = netlink::answer(kernel.net.node, &kernel.local_sockets.0[id].name, request)
-    else {
+    let Some(bytes) = netlink::answer(kernel, &kernel.local_sockets.0[id], request) else {
         return kernel.refuse(
             call,
-            "a netlink request other than a dump of links, addresses or routes",
+            "a netlink request other than a dump of links, addresses, routes, or TCP or UDP sockets",
             EOPNOTSUPP,
         );
     };

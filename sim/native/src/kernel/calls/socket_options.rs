@@ -14,7 +14,7 @@ use crate::kernel::memory::Record;
 use crate::kernel::net::address::Family;
 use crate::kernel::net::netlink::{Interface, interfaces};
 use crate::kernel::net::options::Options;
-use crate::kernel::net::socket::{Protocol, Socket, State};
+use crate::kernel::net::socket::{Protocol, State};
 use crate::kernel::platform::USER;
 
 const OPTION_MAX: u32 = 256;
@@ -29,7 +29,7 @@ fn identify(kernel: &Kernel, endpoint: Endpoint, level: i32) -> nix::Result<[i32
                 level == SOL_SOCKET || socket.family == libc::AF_NETLINK,
                 EOPNOTSUPP,
             )?;
-            Ok([socket.family, socket.kind, 0])
+            Ok([socket.family, socket.kind, socket.protocol])
         }
         Endpoint::Internet(id) => {
             let socket = &kernel.net[id];
@@ -52,18 +52,6 @@ fn note_ignored(kernel: &mut Kernel, call: &Call, (level, name): (i32, i32)) {
         call,
         Gap::Ignored(format!("the socket option {name} at level {level}")),
     );
-}
-
-/// Returns `tcpi_state`, as numbered in `<netinet/tcp.h>`.
-const fn tcp_state(socket: &Socket) -> u8 {
-    match socket.state {
-        State::Connected if socket.peer_has_finished => 8,
-        State::Connected if socket.is_write_shut => 5,
-        State::Connected => 1,
-        State::Connecting => 2,
-        State::New | State::Closed => 7,
-        State::Listening => 10,
-    }
 }
 
 pub(super) fn getsockopt(
@@ -100,7 +88,7 @@ pub(super) fn getsockopt(
             .ints(&peer.map_or([0, u32::MAX, u32::MAX], |peer| [peer.process.0, USER, USER]))
             .to_vec(),
         (libc::IPPROTO_TCP, libc::TCP_INFO, Endpoint::Internet(id)) => Record::new()
-            .bytes(&[tcp_state(&kernel.net[id])])
+            .bytes(&[kernel.net[id].linux_state()])
             .pad_to(TCP_INFO_BYTES)
             .to_vec(),
         _ => endpoint

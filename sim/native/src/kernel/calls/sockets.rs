@@ -150,12 +150,14 @@ pub(super) fn socket(
             return Err(EPERM.into());
         }
         (libc::AF_UNIX, ..) => Endpoint::Local(add_unix(kernel, call, kind)?),
-        (libc::AF_NETLINK, libc::SOCK_RAW | libc::SOCK_DGRAM, libc::NETLINK_ROUTE) => {
-            Endpoint::Local(kernel.local_sockets.0.add(LocalSocket::new(
-                family,
-                kind,
-                call.process,
-            )))
+        (
+            libc::AF_NETLINK,
+            libc::SOCK_RAW | libc::SOCK_DGRAM,
+            libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG,
+        ) => {
+            let mut socket = LocalSocket::new(family, kind, call.process);
+            socket.protocol = protocol;
+            Endpoint::Local(kernel.local_sockets.0.add(socket))
         }
         (libc::AF_INET | libc::AF_INET6 | libc::AF_NETLINK, ..) => {
             return kernel.refuse(

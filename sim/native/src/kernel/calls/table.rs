@@ -295,7 +295,7 @@ calls! {
 
     // Sockets.
     socket(family: i32, kind: i32, protocol: i32)
-        "TCP and UDP over IPv4 and IPv6 exist, as do Unix sockets and netlink's dumps of links, addresses and routes. The rest is refused."
+        "TCP and UDP over IPv4 and IPv6 exist, as do Unix sockets and netlink's dumps of links, addresses, routes, and TCP and UDP sockets. A dump of sockets ignores a filter. The rest is refused."
         => sockets::socket(kernel, call, family, kind, protocol);
     socketpair(family: i32, kind: i32, _protocol: i32, ends: Address) => sockets::socketpair(kernel, call, family, kind, ends);
     bind(fd: Fd, name: Address, length: u32) "Every port is allowed, and none lingers in `TIME_WAIT`." => sockets::bind(kernel, call, fd, name, length);

@@ -43,6 +43,8 @@ pub(crate) struct LocalSocket {
     pub family: i32,
     /// A `SOCK_` constant.
     pub kind: i32,
+    /// A `NETLINK_` constant, or 0.
+    pub protocol: i32,
     /// The `sockaddr`, which is empty until the socket is bound.
     pub name: Vec<u8>,
     /// The file that `bind` has created.
@@ -66,6 +68,7 @@ impl LocalSocket {
         Self {
             family,
             kind,
+            protocol: 0,
             name: Vec::new(),
             inode: None,
             is_accepted: false,

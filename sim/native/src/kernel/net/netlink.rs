@@ -1,11 +1,16 @@
-//! The network interfaces of a machine, and their dumps as in rtnetlink(7).
+//! The network interfaces of a machine, and the dumps of rtnetlink(7) and sock_diag(7).
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use synod_adapter::Node;
 
 use super::address::{address_of, ipv6_address_of};
+use super::listing;
+use super::local::LocalSocket;
+use crate::kernel::Kernel;
 use crate::kernel::memory::Record;
+
+const SOCK_DIAG_BY_FAMILY: u16 = 20;
 
 pub(crate) struct Interface {
     pub index: u32,
@@ -135,17 +140,22 @@ fn route(interface: &Interface) -> Record {
     )
 }
 
-/// Returns the datagram that answers `request` from the socket `name`, if it asks for a supported dump.
-pub(crate) fn answer(node: Node, name: &[u8], request: &[u8]) -> Option<Vec<u8>> {
+/// Returns the datagram that answers `request` from `socket`, if it asks for a supported dump.
+pub(crate) fn answer(kernel: &Kernel, socket: &LocalSocket, request: &[u8]) -> Option<Vec<u8>> {
     let short = |at: usize| Some(u16::from_le_bytes(*request.get(at..)?.first_chunk()?));
     let (family, sequence, port, all) = (
         *request.get(16)?,
         &request[8..12],
-        name.get(4..8)?,
-        interfaces(node),
+        socket.name.get(4..8)?,
+        interfaces(kernel.net.node),
     );
     let (kind, mut bodies) = match short(4)? {
         _ if i32::from(short(6)?) & libc::NLM_F_DUMP == 0 => return None,
+        SOCK_DIAG_BY_FAMILY if socket.protocol == libc::NETLINK_SOCK_DIAG => (
+            SOCK_DIAG_BY_FAMILY,
+            listing::diagnostics(kernel, &request[16..])?,
+        ),
+        _ if socket.protocol != libc::NETLINK_ROUTE => return None,
         libc::RTM_GETLINK => (libc::RTM_NEWLINK, Vec::from_iter(all.iter().map(link))),
         libc::RTM_GETADDR => (
             libc::RTM_NEWADDR,

@@ -116,6 +116,19 @@ impl Socket {
         matches!(self.state, State::Connecting | State::Connected)
     }
 
+    /// Returns the state as numbered in `<netinet/tcp.h>`.
+    pub const fn linux_state(&self) -> u8 {
+        match self.state {
+            State::Connected if self.peer_has_finished => 8,
+            State::Connected if self.is_write_shut => 5,
+            State::Connected => 1,
+            State::New if matches!(self.protocol, Protocol::Udp) && self.remote.is_some() => 1,
+            State::Connecting => 2,
+            State::New | State::Closed => 7,
+            State::Listening => 10,
+        }
+    }
+
     pub fn events(&self) -> u32 {
         let error = when(self.error.is_some(), ERROR);
         match (self.protocol, self.state) {

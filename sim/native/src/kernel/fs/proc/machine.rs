@@ -2,7 +2,10 @@
 
 use crate::kernel::Kernel;
 use crate::kernel::memory::{SECOND, TICK};
+use crate::kernel::net::address::Family;
+use crate::kernel::net::listing;
 use crate::kernel::net::netlink::interfaces;
+use crate::kernel::net::socket::Protocol;
 use crate::kernel::platform::MEMORY_BYTES;
 
 /// The version of Linux that the kernel emulates.
@@ -18,6 +21,10 @@ pub(crate) const FILES: &[(&str, Generator)] = &[
     ("loadavg", |kernel| format!("0.00 0.00 0.00 1/{} 1", kernel.tasks.threads.len())),
     ("meminfo", |_| memory()),
     ("net/if_inet6", |kernel| ipv6_addresses(kernel)),
+    ("net/tcp", |kernel| listing::table(kernel, Family::V4, Protocol::Tcp)),
+    ("net/tcp6", |kernel| listing::table(kernel, Family::V6, Protocol::Tcp)),
+    ("net/udp", |kernel| listing::table(kernel, Family::V4, Protocol::Udp)),
+    ("net/udp6", |kernel| listing::table(kernel, Family::V6, Protocol::Udp)),
     ("stat", |kernel| statistics(kernel)),
     ("sys/fs/file-max", |_| i64::MAX.to_string()),
     ("sys/fs/pipe-max-size", |_| "1048576".into()),
