@@ -260,7 +260,7 @@ impl Network {
             .find(|peer| peer.has_connection() && (Some(peer.local), peer.remote) == ends)
         {
             self[id].window = bytes;
-            self[peer].credit = bytes;
+            (self[peer].credit, self[peer].peer_window) = (bytes, bytes);
         }
     }
 
@@ -441,7 +441,7 @@ impl Network {
                 socket.wakeups.readers += 1;
             }
             Payload::Window(bytes) => {
-                socket.wakeups.writers += u64::from(socket.credit == 0);
+                socket.wakeups.writers += u64::from(socket.sendable() == 0);
                 socket.credit += bytes as usize;
             }
             Payload::Fin => {

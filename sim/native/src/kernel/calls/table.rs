@@ -308,7 +308,7 @@ calls! {
     getpeername(fd: Fd, name: Address, length: Address) [QUIET] => sockets::getpeername(kernel, call, fd, [name, length]);
     getsockopt(fd: Fd, level: i32, name: i32, value: Address, length: Address) [QUIET] "`TCP_INFO` has only the state. A rare option reads as zero, and is listed as ignored."
         => socket_options::getsockopt(kernel, call, fd, (level, name), [value, length]);
-    setsockopt(fd: Fd, level: i32, name: i32, value: Address, length: u32) "A TCP window is always 1 MiB. Multicast and other rare options are listed as ignored."
+    setsockopt(fd: Fd, level: i32, name: i32, value: Address, length: u32) "A TCP peer can have 1 MiB unread, or 256 KiB more than a set `SO_SNDBUF`. Multicast and other rare options are listed as ignored."
         => socket_options::setsockopt(kernel, call, fd, (level, name), value, length);
     sendto(fd: Fd, buffer: Address, count: u64, flags: i32, name: Address, length: u32) [FOLLOWS_STORES] "`MSG_OOB` and `MSG_FASTOPEN` are refused."
         => messages::sendto(kernel, call, fd, Buffers::one(buffer, count), flags, (name, length));

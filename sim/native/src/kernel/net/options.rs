@@ -129,6 +129,12 @@ impl Options {
         self.int(level, name) != 0
     }
 
+    /// Returns `SO_SNDBUF`, if it is set. Otherwise Linux lets the buffer grow.
+    pub fn send_buffer(&self) -> Option<usize> {
+        let is_set = self.0.contains_key(&(SOCKET, libc::SO_SNDBUF));
+        is_set.then(|| self.int(SOCKET, libc::SO_SNDBUF) as usize)
+    }
+
     /// Returns `SO_RCVTIMEO` or `SO_SNDTIMEO`, if it is set.
     pub fn timeout(&self, name: i32) -> Option<u64> {
         let [seconds, micros] = self

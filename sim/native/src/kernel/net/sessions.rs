@@ -120,7 +120,7 @@ pub(crate) fn on_closed(net: &mut Network, peer: Node) {
         // If the peer got 7 segments of the session, a socket that sent the 8th retransmits, and one
         // whose last was the 5th stays silent. A closed window is probed like unacknowledged data.
         let unacknowledged_since =
-            (socket.last_sent > delivered || socket.credit == 0).then_some(now);
+            (socket.last_sent > delivered || socket.sendable() == 0).then_some(now);
         net.half_open.insert(
             id,
             HalfOpen {

@@ -53,6 +53,8 @@ pub(crate) struct Socket {
     pub datagrams: VecDeque<(SocketAddr, SocketAddr, Datagram)>,
     /// The bytes that may be sent before the peer opens its window again.
     pub credit: usize,
+    /// The `window` of the peer.
+    pub peer_window: usize,
     /// The most unread bytes that the peer may send.
     pub window: usize,
     /// The bytes that were read since this socket last opened its window.
@@ -84,6 +86,7 @@ impl Socket {
             bytes: VecDeque::new(),
             datagrams: VecDeque::new(),
             credit: WINDOW,
+            peer_window: WINDOW,
             window: WINDOW,
             consumed: 0,
             peer_has_finished: false,
@@ -142,7 +145,7 @@ impl Socket {
                 error
                     | when(!self.bytes.is_empty(), READABLE)
                     | when(self.is_read_shut, READABLE | READ_HANG_UP)
-                    | when(self.is_write_shut || self.credit > 0, WRITABLE)
+                    | when(self.is_write_shut || self.sendable() > 0, WRITABLE)
                     | when(self.is_read_shut && self.is_write_shut, HANG_UP)
             }
         }
@@ -164,13 +167,23 @@ impl Socket {
         }
     }
 
+    /// Returns the part of the credit that `SO_SNDBUF` allows. The peer's buffer then holds a quarter of its window.
+    pub fn sendable(&self) -> usize {
+        let limit = self
+            .options
+            .send_buffer()
+            .map_or(usize::MAX, |bytes| bytes + self.peer_window / 4);
+        self.credit
+            .saturating_sub(self.peer_window.saturating_sub(limit))
+    }
+
     /// Returns how many bytes the stream takes now.
     pub fn room(&mut self) -> nix::Result<usize> {
         match self.error.take() {
             Some(error) => Err(error),
             None if self.is_write_shut || !self.has_connection() => Err(EPIPE),
-            None if self.state == State::Connecting || self.credit == 0 => Err(EAGAIN),
-            None => Ok(self.credit),
+            None if self.state == State::Connecting || self.sendable() == 0 => Err(EAGAIN),
+            None => Ok(self.sendable()),
         }
     }
 

@@ -56,6 +56,25 @@ fn a_sender_waits_for_a_receiver_that_does_not_read() {
 }
 
 #[test]
+fn a_send_buffer_makes_a_sender_wait_earlier() {
+    let (mut machines, client, server) = connected(Family::V4);
+    let (options, limit) = (&mut machines[0][client].options, WINDOW / 4 + 2 * 8192);
+    options
+        .set(libc::SOL_SOCKET, libc::SO_SNDBUF, &8192_i32.to_le_bytes())
+        .unwrap();
+    for _ in 0..2 {
+        assert_eq!(machines[0][client].room(), Ok(limit));
+        machines[0].write(client, vec![0; limit]);
+        deliver(&mut machines);
+        assert_eq!(machines[0][client].room(), Err(Errno::EAGAIN));
+        let wakeups = machines[0][client].wakeups.writers;
+        machines[1].read(server, limit).unwrap();
+        deliver(&mut machines);
+        assert_eq!(machines[0][client].wakeups.writers, wakeups + 1);
+    }
+}
+
+#[test]
 fn the_end_of_a_session_resets_its_connections_after_their_data() {
     let (mut machines, client, server) = connected(Family::V6);
     machines[0].write(client, b"last".to_vec());
