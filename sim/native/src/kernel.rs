@@ -208,7 +208,10 @@ impl Kernel {
 
     /// Sets the clocks before the machine gets an input.
     pub fn set_time(&mut self, monotonic: u64, wall: u64) {
-        self.clock().set(monotonic, wall);
+        let jump = self.clock().set(monotonic, wall);
+        if jump != 0 {
+            timer::follow_wall_clock(self, jump);
+        }
         self.net.now = self.now();
         self.fs.disk.set_time(monotonic);
     }

@@ -102,6 +102,8 @@ pub(crate) struct CallState {
     pub has_written_back: bool,
     /// The monotonic time at which the call times out.
     pub deadline: Option<u64>,
+    /// Whether `deadline` stands for a time on the wall clock, and so moves when that jumps.
+    pub follows_wall_clock: bool,
     /// Where an interrupted call reports the time that was left, and the unit of its fraction.
     pub remaining_at: (Address, u64),
     /// The bytes that a blocking transfer has moved so far.
@@ -150,6 +152,7 @@ impl Call {
             is_retry: false,
             has_written_back: false,
             deadline: None,
+            follows_wall_clock: false,
             remaining_at: (Address::NULL, 1),
             transferred: 0,
             file: None,

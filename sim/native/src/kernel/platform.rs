@@ -163,11 +163,12 @@ impl Clock {
             .wrapping_add(self.wall_offset.load(Relaxed))
     }
 
-    /// Sets the clocks. They stay ahead if computation has already advanced them further.
-    pub fn set(&self, monotonic: u64, wall: u64) {
+    /// Sets the clocks. They stay ahead if computation has already advanced them further. Returns how far the
+    /// wall clock has jumped forward.
+    pub fn set(&self, monotonic: u64, wall: u64) -> i64 {
         self.monotonic.fetch_max(monotonic, Relaxed);
-        self.wall_offset
-            .store(wall.wrapping_sub(monotonic), Relaxed);
+        let offset = wall.wrapping_sub(monotonic);
+        offset.wrapping_sub(self.wall_offset.swap(offset, Relaxed)) as i64
     }
 
     /// Returns whether the last thread has done nothing but read the clock, until the vDSO made a call.

@@ -1,5 +1,6 @@
-//! Interval timers.
+//! Interval timers, and the effect of a jump of the wall clock.
 
+use super::Kernel;
 use super::signals::SignalInfo;
 use super::tasks::ThreadId;
 
@@ -35,6 +36,8 @@ pub(crate) struct Timer {
     pub next: Option<u64>,
     /// With 0, the timer expires once.
     pub interval: u64,
+    /// Whether `next` stands for a time on the wall clock, and so moves when that jumps.
+    pub follows_wall_clock: bool,
 }
 
 impl Timer {
@@ -52,5 +55,21 @@ impl Timer {
 
     pub fn remaining(&self, now: u64) -> u64 {
         self.next.map_or(0, |next| next.saturating_sub(now).max(1))
+    }
+}
+
+/// Moves the timers and timeouts that end at a time on the wall clock, which has jumped forward by `jump`.
+pub(super) fn follow_wall_clock(kernel: &mut Kernel, jump: i64) {
+    let timers = (kernel.tasks.processes.values_mut())
+        .flat_map(|process| process.timers.values_mut().map(|entry| &mut entry.timer))
+        .chain(kernel.files.timers.values_mut())
+        .filter(|timer| timer.follows_wall_clock)
+        .map(|timer| &mut timer.next);
+    let calls = (kernel.tasks.threads.values_mut())
+        .filter_map(|thread| Some(&mut thread.blocked.as_mut()?.call))
+        .filter(|call| call.follows_wall_clock)
+        .map(|call| &mut call.deadline);
+    for time in timers.chain(calls).flatten() {
+        *time = time.saturating_add_signed(jump.saturating_neg());
     }
 }

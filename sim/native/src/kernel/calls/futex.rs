@@ -138,9 +138,9 @@ pub(super) fn futex(
     };
     let timeout = timeout.nanoseconds(&call.memory)?;
     require(call.memory.int(address)? == value, EAGAIN)?;
-    call.deadline = timeout
-        .map(|time| time::deadline(kernel, call, clock, flags, time))
-        .transpose()?;
+    if let Some(time) = timeout {
+        time::set_deadline(kernel, call, clock, flags, time)?;
+    }
     Err(Wait::Futex {
         address,
         bits,

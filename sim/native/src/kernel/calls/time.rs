@@ -42,8 +42,7 @@ pub(super) fn reading(kernel: &Kernel, call: &Call, clock: i32) -> nix::Result<u
     }
 }
 
-/// Returns the duration until `time`, which is a time on `clock` if `flags` have `TIMER_ABSTIME`. A later jump
-/// of the wall clock does not change it.
+/// Returns the duration until `time`, which is a time on `clock` if `flags` have `TIMER_ABSTIME`.
 pub(super) fn duration(
     kernel: &Kernel,
     call: &Call,
@@ -59,17 +58,26 @@ pub(super) fn duration(
     })
 }
 
-/// Returns the monotonic time after that [`duration`].
-pub(super) fn deadline(
+/// Returns whether a time with these `flags` is one on the wall clock.
+pub(super) const fn is_wall_time(clock: i32, flags: i32) -> bool {
+    flags & libc::TIMER_ABSTIME != 0 && matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_TAI)
+}
+
+/// Makes `call` time out after that [`duration`].
+pub(super) fn set_deadline(
     kernel: &Kernel,
-    call: &Call,
+    call: &mut Call,
     clock: i32,
     flags: i32,
     time: u64,
-) -> nix::Result<u64> {
-    Ok(kernel
-        .now()
-        .saturating_add(duration(kernel, call, clock, flags, time)?))
+) -> nix::Result<()> {
+    call.deadline = Some(
+        kernel
+            .now()
+            .saturating_add(duration(kernel, call, clock, flags, time)?),
+    );
+    call.follows_wall_clock = is_wall_time(clock, flags);
+    Ok(())
 }
 
 pub(super) fn clock_gettime(kernel: &Kernel, call: &Call, clock: i32, time: Address) -> Outcome {
@@ -121,7 +129,7 @@ pub(super) fn clock_nanosleep(
     if flags & libc::TIMER_ABSTIME == 0 {
         call.remaining_at = (remaining, 1);
     }
-    call.deadline = Some(deadline(kernel, call, clock, flags, time)?);
+    set_deadline(kernel, call, clock, flags, time)?;
     Err(Wait::Time.into())
 }
 

@@ -40,6 +40,7 @@ fn exchange<const UNIT: u64>(
         result = Timer {
             next: (first > 0).then_some(next),
             interval,
+            follows_wall_clock: time::is_wall_time(clock, flags),
         };
     }
     let remaining = timer.remaining(now).saturating_add(UNIT - 1);
@@ -84,7 +85,7 @@ pub(super) fn alarm(kernel: &mut Kernel, call: &Call, seconds: u32) -> Outcome {
     let now = kernel.now();
     let new = Timer {
         next: (seconds > 0).then_some(now + u64::from(seconds) * SECOND),
-        interval: 0,
+        ..Timer::default()
     };
     Ok(std::mem::replace(
         &mut interval_timer(kernel, call, libc::ITIMER_REAL)?.timer,
