@@ -29,9 +29,11 @@ pub(crate) const UPTIME: u64 = 3600 * SECOND;
 /// The simulator's wall clock at the start of a run.
 pub(crate) const EPOCH: u64 = 1_704_067_200 * SECOND;
 
-/// The server's wall clock at that time. It is noon, so that a clock jump leaves the date in a log line,
+/// The server's time of day at that time. It is noon, so that a clock jump leaves the date in a log line,
 /// and thereby a failure's fingerprint, unchanged.
-pub(crate) const SERVER_EPOCH: u64 = EPOCH + 12 * 3600 * SECOND;
+const NOON: u64 = 12 * 3600 * SECOND;
+/// The wall clock at which a program without a server file starts.
+pub(crate) const SERVER_EPOCH: u64 = EPOCH + NOON;
 
 /// A server starts at a random time up to this long after its boot. Replicas that boot together would
 /// otherwise seed their RNGs with equal times, and split every vote.
@@ -202,7 +204,8 @@ impl Machine {
         let monotonic = UPTIME + now.mono * self.clock_speed;
         let since_epoch =
             (now.wall.wrapping_sub(EPOCH) as i64).saturating_mul(self.clock_speed as i64);
-        kernel.set_time(monotonic, SERVER_EPOCH.saturating_add_signed(since_epoch));
+        let start = self.server.file.midnight() + NOON;
+        kernel.set_time(monotonic, start.saturating_add_signed(since_epoch));
         match input {
             MachineInput::Message(from, bytes) => {
                 sessions::on_message(&mut kernel.net, *from);

@@ -127,6 +127,30 @@ impl<'de> Deserialize<'de> for Nanoseconds {
     }
 }
 
+/// A day, such as "2027-01-31".
+#[derive(Clone, Copy)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Date(#[cfg_attr(test, schemars(with = "String"))] u64);
+
+impl<'de> Deserialize<'de> for Date {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = match toml::Value::deserialize(deserializer)? {
+            toml::Value::String(text) => text,
+            toml::Value::Datetime(date) => date.to_string(),
+            other => other.to_string(),
+        };
+        let midnight = humantime::parse_rfc3339(&format!("{text}T00:00:00Z")).ok();
+        let midnight = midnight.and_then(|it| it.duration_since(std::time::UNIX_EPOCH).ok());
+        (midnight.filter(|_| ("1980".."2200").contains(&text.as_str())))
+            .map(|it| Self(it.as_nanos() as u64))
+            .ok_or_else(|| {
+                de::Error::custom(format!(
+                    "`{text}` is not a day from 1980 to 2199; write one such as \"2027-01-31\""
+                ))
+            })
+    }
+}
+
 /// Describes how Synod starts an unmodified Linux server, and how clients use it.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -175,6 +199,8 @@ pub(crate) struct ServerFile {
     /// The shortest election timeout that the server can have. Where a scenario asks for a shorter one,
     /// the server's clocks run that many times faster.
     pub election_timeout: Option<Placed<Nanoseconds>>,
+    /// The day at whose noon the wall clock starts. Set it for a certificate that is not valid on the default, 2024-01-01.
+    date: Option<Date>,
     /// Multiplies the time that the server has to recover after faults. By default, 1.
     pub timeout_multiplier: Option<Placed<u32>>,
     /// The numbers of keys or log entries at which the engine takes another path.
@@ -231,6 +257,11 @@ pub(crate) struct ServerFile {
 }
 
 impl ServerFile {
+    /// Returns the start of the first day, in nanoseconds since 1970.
+    pub fn midnight(&self) -> u64 {
+        self.date.map_or(crate::machine::EPOCH, |date| date.0)
+    }
+
     pub fn timeout_multiplier(&self) -> u32 {
         self.timeout_multiplier.as_deref().copied().unwrap_or(1)
     }

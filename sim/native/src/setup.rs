@@ -22,7 +22,7 @@ use crate::kernel::output::Stream;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
-use crate::machine::{EPOCH, UPTIME};
+use crate::machine::UPTIME;
 use crate::server::Definition;
 use crate::server_file::placeholders::{NEW_VERSION, Placeholders};
 use crate::server_file::{ServerFile, Template};
@@ -92,7 +92,8 @@ pub(crate) fn new_kernel(
         Network::new(replica.node, replica.setup.replicas),
         entropy,
     );
-    set_time(&mut kernel, UPTIME);
+    // This is before the start of a run, so that the files of the setup are older.
+    kernel.set_time(UPTIME, server.file.midnight() - UPTIME);
     Ok(kernel)
 }
 
@@ -317,7 +318,7 @@ fn run(
             }
         }
         match (kernel.tasks.exit_of(process), deadline) {
-            (None, Some(time)) if time < end && !is_done(kernel) => set_time(kernel, time),
+            (None, Some(time)) if time < end && !is_done(kernel) => advance_to(kernel, time),
             (exit, _) => {
                 assertions.finish(seen);
                 return Ok(exit);
@@ -326,9 +327,8 @@ fn run(
     }
 }
 
-/// Sets a wall time before the start of a run, so that the files are older.
-fn set_time(kernel: &mut Kernel, monotonic: u64) {
-    kernel.set_time(monotonic, EPOCH - 2 * UPTIME + monotonic);
+fn advance_to(kernel: &mut Kernel, monotonic: u64) {
+    kernel.set_time(monotonic, kernel.clock().wall() - kernel.now() + monotonic);
 }
 
 fn failure(
