@@ -1,10 +1,12 @@
 //! Decides whether the emulated kernel may have caused a program's exit, and lists the evidence.
 //!
-//! The words of the log play no part. A refusal is harmless once the server is seen to outlive it.
+//! The words of the log play no part. A refusal is harmless once the server is seen to outlive it, and so is
+//! one that a crash handler meets.
 
 use std::collections::BTreeSet;
 
 use crate::kernel::Kernel;
+use crate::kernel::crashes::{Crash, HANDLER_TIME};
 use crate::kernel::gaps::Gap;
 use crate::kernel::memory::SECOND;
 use crate::kernel::tasks::{Exit, ProcessId};
@@ -42,15 +44,23 @@ impl HarmlessGaps {
     }
 }
 
+/// Returns the crash with which the exit of `process` has begun.
+pub(crate) fn crash(kernel: &Kernel, process: ProcessId) -> Option<Crash> {
+    kernel
+        .crashes
+        .first(process, kernel.now().saturating_sub(HANDLER_TIME))
+}
+
 /// Returns the refusals, latest first, that `process` has not outlived in this boot. After an error of the
 /// disk, there are none, because that explains the exit.
 pub(crate) fn suspects(kernel: &Kernel, process: ProcessId) -> impl Iterator<Item = &Gap> {
+    let end = crash(kernel, process).map_or(kernel.now(), |it| it.time);
     let recent = kernel
         .gaps
         .of(process)
         .into_iter()
         .rev()
-        .filter(|(time, _)| kernel.now() < time + SURVIVAL_TIME);
+        .filter(move |(time, _)| (*time..time + SURVIVAL_TIME).contains(&end));
     recent
         .map(|(_, gap)| gap)
         .filter(|gap| matches!(gap, Gap::Refused(..)) && !kernel.fs.disk.has_failed)
@@ -64,6 +74,11 @@ pub(crate) fn evidence(kernel: &Kernel, process: ProcessId, log: &ServerLog) -> 
         (omitted > 0).then(|| format!("{omitted} earlier gaps of the emulated kernel are omitted")),
     );
     lines.extend(gaps[omitted..].iter().map(|(_, gap)| gap.to_string()));
+    lines.extend(
+        crash(kernel, process)
+            .filter(Crash::is_fault)
+            .map(|it| format!("it crashed with {it}")),
+    );
     lines.extend(
         log.earlier_error()
             .map(|line| format!("the last error line is: {line}")),

@@ -11,6 +11,7 @@
 mod arguments;
 mod call;
 pub mod calls;
+pub mod crashes;
 pub mod debugger;
 mod descriptors;
 mod epoll;
@@ -47,6 +48,7 @@ use synod_adapter::internal::MemoryOp;
 use self::arguments::Fd;
 use self::call::{Call, Outcome};
 use self::calls::shared_memory::SharedSegment;
+use self::crashes::Crashes;
 use self::descriptors::{Object, OpenFile, OpenFileId, OpenFiles};
 use self::fs::disk::DiskRequest;
 use self::fs::inode::{InodeId, Kind};
@@ -107,6 +109,7 @@ pub(crate) struct Kernel {
     /// `None` allows any amount of output.
     pub output_meter: Option<OutputMeter>,
     pub gaps: Gaps,
+    pub crashes: Crashes,
     pub hardware: Rc<Hardware>,
 }
 
@@ -131,6 +134,7 @@ impl Kernel {
             effects: Vec::new(),
             output_meter: Some(OutputMeter::default()),
             gaps: Gaps::default(),
+            crashes: Crashes::default(),
             hardware,
         }
     }

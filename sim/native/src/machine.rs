@@ -9,6 +9,7 @@ use crate::antithesis::AssertionReader;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
 use crate::frames;
+use crate::kernel::crashes::Crash;
 use crate::kernel::fs::disk::DiskRequest;
 use crate::kernel::fs::{DATA, mount};
 use crate::kernel::memory::{MILLISECOND, SECOND};
@@ -307,9 +308,10 @@ impl Machine {
                 .map(|line| Output::Note(format!("(synod) {line}"))),
         );
         // A note leaves the fingerprint unchanged.
-        let note = log
-            .error_before_last_line()
-            .map(|line| format!(" [note: after {line:.300}]"))
+        let note = (blame::crash(kernel, process).filter(Crash::is_fault))
+            .map(|crash| crash.to_string())
+            .or_else(|| Some(log.error_before_last_line()?.to_string()))
+            .map(|cause| format!(" [note: after {cause:.300}]"))
             .unwrap_or_default();
         out.push(Output::Halt {
             reason: format!("the server {exit}: {}{note}", log.cause()),

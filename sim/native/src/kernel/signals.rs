@@ -252,6 +252,9 @@ pub(super) fn deliver_fault(
 fn deliver(kernel: &mut Kernel, thread: ThreadId, info: SignalInfo) -> Result<(), RunnerError> {
     let process = kernel.tasks[thread].process;
     let action = kernel.tasks[process].action(info.signal);
+    if !action.ignores(info.signal) {
+        super::crashes::on_signal(kernel, thread, &info);
+    }
     let fatal = match (action.handler, info.signal) {
         _ if action.ignores(info.signal) => return Ok(()),
         (DEFAULT, libc::SIGSTOP..=libc::SIGTTOU) => {

@@ -88,6 +88,7 @@ pub(super) fn rt_sigpending(kernel: &Kernel, call: &Call, set: Address) -> Outco
 
 pub(super) fn rt_sigreturn(kernel: &mut Kernel, call: &Call) -> Outcome {
     signal_frame::pop(&call.memory, call.thread, &mut kernel.tasks[call.thread])?;
+    kernel.crashes.on_return(call.thread);
     Err(Stop::NoReturn)
 }
 
