@@ -63,7 +63,7 @@ fn a_server_that_does_not_start_is_a_usage_error() {
 #[test]
 fn a_limit_of_the_runner_is_not_a_failure_of_the_server() {
     for (action, cause) in [
-        ("msgget(0, 0)", "the system call `msgget`"),
+        ("msgget(0, 0), exit(1)", "refused the system call `msgget`"),
         (
             "syscall(253), exit(1)",
             "refused the system call `inotify_init`",
@@ -98,6 +98,39 @@ fn a_refusal_that_the_server_outlives_does_not_excuse_its_exit() {
             assert!(result.stdout.contains(part), "{part}: {}", result.stdout);
         }
     }
+}
+
+#[test]
+fn a_refusal_in_a_crash_handler_does_not_excuse_the_crash() {
+    let handler = "sub { syscall(444, 0, 0, 1); POSIX::abort() }";
+    let crash = format!(
+        r#"require POSIX, POSIX::sigaction(11, POSIX::SigAction->new({handler})), $_ = unpack("p", pack("Q", 8))"#
+    );
+    let folder = server(&SERVER.replace("SECOND_BOOT", &format!("({crash})")), "");
+    let result = run(folder.path(), SWEEP);
+    assert_eq!(result.status, Some(1), "{}", result.stderr);
+    for part in ["died of SIGABRT", "after SIGSEGV at address 0x8,"] {
+        assert!(result.stdout.contains(part), "{part}: {}", result.stdout);
+    }
+}
+
+#[test]
+fn the_date_sets_the_clocks_of_the_setup_and_the_server() {
+    let script = format!(
+        "cat made; date -u +%FT%H; {}",
+        SERVER.replace("SECOND_BOOT", "1")
+    );
+    for date in ["2031-03-01", "'2031-03-01'"] {
+        let keys = format!("date = {date}\nsetup = [\"sh -c 'date -u +%FT%H >made'\"]");
+        let replay = "--server server.toml replay s.toml --seed 0 -v";
+        let log = run(server(&script, &keys).path(), replay).stdout;
+        assert!(
+            log.contains("2031-02-28T23") && log.contains("2031-03-01T12"),
+            "{log}"
+        );
+    }
+    let result = run(server("", "date = '2031-02-30'").path(), SWEEP);
+    assert_rejected(&result, 2, &["server.toml:5", "is not a day"]);
 }
 
 #[test]
@@ -152,7 +185,7 @@ fn run_passes_on_the_output_and_the_status() {
         ("sleep 6", 124, "still running"),
         ("mkfifo f; cat f", 124, "waits forever"),
         ("cat /proc/swaps", 1, "has no /proc/swaps"),
-        ("perl -e 'msgget 0, 0'", 70, "`msgget`"),
+        ("perl -e 'syscall 56, 0x411, 0, 0, 0, 0'", 70, "`clone`"),
     ] {
         let result = shell(script);
         assert_eq!(result.status, Some(status), "{script}");

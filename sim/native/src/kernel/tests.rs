@@ -412,3 +412,23 @@ fn no_arguments_make_the_kernel_panic() {
     }
     assert!(finished > 10_000, "{finished}");
 }
+
+#[test]
+fn only_an_absolute_sleep_follows_a_jump_of_the_wall_clock() {
+    const SECOND: u64 = memory::SECOND;
+    let mut machine = Machine::new(0);
+    machine.kernel.set_time(0, 100 * SECOND);
+    let clock = libc::CLOCK_REALTIME as u64;
+    for (thread, flags, seconds) in [(0, libc::TIMER_ABSTIME as u64, 110), (1, 0, 10)] {
+        machine.fill_buffer(&[seconds, 0]);
+        machine.call(thread, Sysno::clock_nanosleep, &[clock, flags, BUFFER]);
+    }
+    let is_over = |mut machine: Machine, monotonic: u64, wall: u64| {
+        machine.kernel.set_time(monotonic * SECOND, wall * SECOND);
+        let result = [0, 1].map(|thread| machine.result(thread).is_some());
+        (machine, result)
+    };
+    let (machine, result) = is_over(machine, 11, 109);
+    assert_eq!(result, [false, true]);
+    assert_eq!(is_over(machine, 11, 110).1, [true, true]);
+}

@@ -111,7 +111,7 @@ fn maps_locate_the_program_its_stack_and_an_anonymous_page() {
         r#"$page = syscall(9, 0, 4096, 5, 0x22, -1, 0); open F, "/proc/self/maps";
            while (<F>) {
                ($from, $to, $access, $offset, $device, $inode, $name) = /^(\w+)-(\w+) (\S+) (\w+) (\S+) (\d+) *(.*)$/ or die;
-               show $access, $offset, $inode == (stat $name)[1] if $name eq $^X;
+               show $access, $offset, $inode == (stat $name)[1] if $name eq $^X && $access =~ /x/;
                show $access, $name if $name eq "[stack]" || hex $from <= $page && $page < hex $to;
            }"#,
     ));
