@@ -263,6 +263,8 @@ impl BootExchange {
             *link = Link {
                 is_cleared: link.is_cleared && is_same_disk,
                 incarnation: Some(incarnation),
+                // Late frames of an earlier disk alternate with current ones, and must not each prompt a message.
+                quiet_until: link.quiet_until,
                 ..Link::default()
             };
         }
