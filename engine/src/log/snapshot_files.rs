@@ -451,12 +451,16 @@ impl SnapshotFiles {
         work.is_some_and(|work| Self::space_for(work.length, disk) > disk.potential_free_bytes())
     }
 
-    /// Removes all snapshots but the newest, and returns where replay starts after that one.
+    /// Removes all snapshots but the newest and those that a peer fetches, and returns where replay starts after
+    /// the newest.
     pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<LogPosition> {
-        self.release_fetched(|_| true, disk);
         let older = self.retained.len().checked_sub(1)?;
         for kept in self.retained.drain(..older) {
-            disk.remove(kept.file.name());
+            if kept.is_fetched {
+                self.fetched.push(kept);
+            } else {
+                disk.remove(kept.file.name());
+            }
         }
         self.oldest()
     }

@@ -135,14 +135,21 @@ impl OpenStore {
             is_exhausted && compaction.wanted_room.max(state + blocked) > self.space.room;
         let is_pressed = is_waiting || (is_short && self.space.final_room.is_none());
         let is_snapshot_stuck = self.snapshots.lacks_space(disk);
-        if (is_waiting || is_short || is_snapshot_stuck || disk.potential_allowance().is_none())
-            && self.remove_optional_files(disk)
+        let is_overdrawn = is_snapshot_stuck || disk.potential_allowance().is_none();
+        if (is_waiting || is_short || is_overdrawn)
+            && self.remove_optional_files(is_overdrawn, disk)
         {
             return self.manage_space(compaction, disk, probe);
         }
         let step = self.compact(compaction, needs, is_pressed, disk, probe);
         if step == Step::Snapshot {
             return Some(StoreEvent::Compact);
+        }
+        if step == Step::None
+            && (lacks_allowance || is_short)
+            && self.remove_optional_files(true, disk)
+        {
+            return self.manage_space(compaction, disk, probe);
         }
         let ledger = disk.ledger()?;
         if step == Step::None && lacks_allowance {
@@ -231,7 +238,9 @@ impl OpenStore {
     }
 
     /// Removes the files that the node can do without. Returns whether there were any.
-    fn remove_optional_files(&mut self, disk: &mut Disk<'_>) -> bool {
+    ///
+    /// A peer must start its download again if its snapshot goes, so that happens only as a last resort.
+    fn remove_optional_files(&mut self, is_last_resort: bool, disk: &mut Disk<'_>) -> bool {
         let count = |it: &Self| {
             let files = it
                 .snapshots
@@ -251,6 +260,9 @@ impl OpenStore {
         }
         if let Some(base) = self.snapshots.keep_newest_only(disk) {
             self.log.trim(base, disk);
+        }
+        if is_last_resort && count(self) == before {
+            self.snapshots.release_fetched(|_| true, disk);
         }
         count(self) != before
     }
