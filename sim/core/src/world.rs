@@ -54,7 +54,7 @@ mod budget;
 pub(crate) mod clients;
 pub mod clock;
 mod cluster;
-mod config;
+pub(crate) mod config;
 mod connections;
 mod consumers;
 mod context;

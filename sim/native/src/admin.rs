@@ -24,6 +24,7 @@ const RUNNING_MAX: usize = 4;
 enum Purpose {
     Operator(Task),
     Maintenance(FaultNumber),
+    Recovery,
     Digest(DigestOutput),
 }
 
@@ -31,8 +32,8 @@ enum Purpose {
 struct RunningCommand {
     key: &'static str,
     process: ProcessId,
-    /// On the kernel's clock.
-    deadline: u64,
+    /// On the kernel's clock. A recovery has none, because half of one may do harm.
+    deadline: Option<u64>,
     purpose: Purpose,
     log: ServerLog,
 }
@@ -94,7 +95,7 @@ impl AdminCommands {
         self.running.push(RunningCommand {
             key,
             process,
-            deadline,
+            deadline: Some(deadline),
             purpose: Purpose::Operator(task),
             log: ServerLog::default(),
         });
@@ -115,6 +116,14 @@ impl AdminCommands {
                 local.file.maintenance.get(name),
                 Purpose::Maintenance(fault),
             ),
+            MachineTask::Recover if self.running.iter().any(|it| it.deadline.is_none()) => {
+                return Ok(());
+            }
+            MachineTask::Recover => (
+                "recover",
+                local.file.operator.recover.as_ref(),
+                Purpose::Recovery,
+            ),
             MachineTask::ReadLocalState(_) => (
                 "digest",
                 local.file.digest.as_ref(),
@@ -131,7 +140,7 @@ impl AdminCommands {
             self.running.push(RunningCommand {
                 key,
                 process: kernel.start(&local.program(template)?, fs::TEMPORARY)?,
-                deadline: kernel.now() + timeout,
+                deadline: (*task != MachineTask::Recover).then(|| kernel.now() + timeout),
                 purpose,
                 log: ServerLog::default(),
             });
@@ -160,7 +169,8 @@ impl AdminCommands {
     /// Ends the commands that have exited or are overdue. Returns whether there was one.
     pub fn collect(&mut self, kernel: &mut Kernel, out: &mut Vec<Output>) -> bool {
         let is_over = |it: &mut RunningCommand| {
-            kernel.tasks.exit_of(it.process).is_some() || kernel.now() >= it.deadline
+            kernel.tasks.exit_of(it.process).is_some()
+                || it.deadline.is_some_and(|time| kernel.now() >= time)
         };
         let over = Vec::from_iter(self.running.extract_if(.., is_over));
         let has_news = !over.is_empty();
@@ -193,6 +203,7 @@ impl AdminCommands {
                 Purpose::Maintenance(fault) => {
                     ("maintenance.", Some(Observation::Maintained(fault)))
                 }
+                Purpose::Recovery => ("operator.", None),
                 Purpose::Digest(output) => (
                     "",
                     Some(Observation::LocalState(
@@ -218,6 +229,6 @@ impl AdminCommands {
     }
 
     pub fn deadline(&self) -> Option<u64> {
-        self.running.iter().map(|it| it.deadline).min()
+        self.running.iter().filter_map(|it| it.deadline).min()
     }
 }

@@ -98,11 +98,7 @@ fn read_assertion(assertion: &Members<'_>, seen: &mut Vec<Observation>) -> Optio
         "reachability" => (AssertionKind::Unreachable, false),
         _ => return None,
     };
-    // A failure's message has the name between double quotes.
-    let Some(name) = intern(format!(
-        "{:.TEXT_MAX$}",
-        printable(id.as_bytes()).replace('"', "'")
-    )) else {
+    let Some(name) = intern(name_of(&id)) else {
         seen.push(Observation::RunnerError(format!(
             "the server has more than {NAMES_MAX} names of assertions; a name must be constant"
         )));
@@ -124,6 +120,11 @@ fn read_assertion(assertion: &Members<'_>, seen: &mut Vec<Observation>) -> Optio
         seen.push(Observation::AssertionDeclared(kind, name));
     }
     Some(())
+}
+
+/// Returns the name of the assertion with this `id`. A failure's message has it between double quotes.
+pub(crate) fn name_of(id: &str) -> String {
+    format!("{:.TEXT_MAX$}", printable(id.as_bytes()).replace('"', "'"))
 }
 
 fn intern(name: String) -> Option<&'static str> {

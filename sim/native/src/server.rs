@@ -7,7 +7,6 @@ use std::time::Duration;
 use std::{fs, io};
 
 use synod_adapter::Capabilities;
-use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::internal::{Platform, Runner};
 use synod_adapter::log_event::LogEventKind;
@@ -33,7 +32,7 @@ use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, ServerFile, WireProtocol};
 use crate::server_log::Role;
 use crate::trace::cpu;
-use crate::{setup, transcript};
+use crate::{antithesis, setup, transcript};
 
 /// The reason why a server cannot be tested.
 #[derive(Debug, thiserror::Error)]
@@ -73,6 +72,8 @@ pub(crate) struct Definition {
     /// The keys of `[maintenance]`, and those of `[milestones]`.
     maintenance: &'static [&'static str],
     milestones: Vec<String>,
+    /// As in the file, with the names that the runs report.
+    disk_fault_assertions: &'static [String],
     warnings: Vec<String>,
     /// The program in `client.model`.
     model: Option<Engine>,
@@ -226,6 +227,13 @@ impl Server {
             options: options.collect(),
             maintenance: Vec::leak(file.maintenance.keys().map(String::as_str).collect()),
             milestones: file.milestones.keys().cloned().collect(),
+            disk_fault_assertions: Vec::leak(
+                (file
+                    .disk_fault_assertions
+                    .iter()
+                    .map(|id| antithesis::name_of(id)))
+                .collect(),
+            ),
             model: file
                 .client
                 .model
@@ -352,6 +360,8 @@ impl NativeServer for Definition {
             has_digest: self.file.digest.is_some(),
             has_local_reads: self.file.client.local_get.is_some(),
             maintenance: self.maintenance,
+            has_recovery_command: self.file.operator.recover.is_some(),
+            disk_fault_assertions: self.disk_fault_assertions,
             hides_ballots: (self.file.leader.iter())
                 .flat_map(|leader| leader.campaigns.iter().chain([&leader.leads]))
                 .any(|pattern| pattern.0.captures_len() == 1),
@@ -507,12 +517,7 @@ impl Subject for Server {
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
-        // The audit of a quorum starts with a power loss.
-        if self.tolerates("power-loss") {
-            majorities(setup.replicas)
-        } else {
-            Vec::new()
-        }
+        self.0.file.quorums(setup.replicas)
     }
 
     fn patience(&self) -> u32 {

@@ -1,6 +1,7 @@
 //! The keys of a server file. Their doc comments become the descriptions in the schema.
 
 mod consumers;
+mod needs;
 mod operator;
 pub mod placeholders;
 #[cfg(test)]
@@ -14,16 +15,17 @@ use std::ops::Range;
 use regex_lite::Regex;
 use serde::{Deserialize, Deserializer, de};
 use synod_adapter::Action;
-use synod_adapter::Call;
 use synod_adapter::internal::ReplicaDuty;
 use synod_adapter::internal::feed::{Feed, Feeds};
 use synod_adapter::server::LockAction;
+use synod_adapter::{Call, Node};
 pub(crate) use synod_scenario::internal::FaultClass;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
 pub(crate) use self::consumers::ConsumerRules;
 use self::consumers::FeedGuarantees;
+use self::needs::Need;
 use self::operator::OperatorCommands;
 pub(crate) use self::validate::{ignored_values, parse};
 
@@ -213,6 +215,13 @@ pub(crate) struct ServerFile {
     pub max_stall_heartbeats: Option<u32>,
     /// The faults under which the server claims to stay correct. No others are injected.
     pub tolerates: Vec<FaultClass>,
+    /// The replicas that must run and be connected for the cluster to serve, such as `["all"]` or
+    /// `["majority", "r1"]`. By default, `["majority"]`. The heal and the audits run at least those.
+    needs: Option<Placed<Vec<Need>>>,
+    /// The names of the assertions that an injected disk fault is meant to reach. A replica may violate them
+    /// wherever it may exit: after a disk error in the same boot, or with a corrupt or lost disk.
+    #[serde(default)]
+    pub disk_fault_assertions: Vec<String>,
     /// Whether the server may assume that names become durable in order, and with an fsync of their file,
     /// as on ext4 and XFS. That is the default. Otherwise only an fsync of its directory makes a name durable.
     pub journaled: Option<bool>,
@@ -260,6 +269,16 @@ impl ServerFile {
     /// Returns the start of the first day, in nanoseconds since 1970.
     pub fn midnight(&self) -> u64 {
         self.date.map_or(crate::machine::EPOCH, |date| date.0)
+    }
+
+    /// Returns the smallest sets of a cluster's `replicas` that can serve.
+    pub fn quorums(&self, replicas: u8) -> Vec<Vec<Node>> {
+        needs::quorums(
+            self.needs
+                .as_deref()
+                .map_or(&[Need::Majority], Vec::as_slice),
+            replicas,
+        )
     }
 
     pub fn timeout_multiplier(&self) -> u32 {

@@ -23,7 +23,9 @@ pub enum FaultClass {
     DiskError,
     /// Full disks. The server may exit.
     DiskFull,
-    /// Corrupt, unreadable and misplaced sectors. The server may exit.
+    /// Sectors that read back with wrong data, and without an error. The server may exit.
+    BitRot,
+    /// As `bit-rot`, and also unreadable and misplaced sectors.
     Corruption,
     /// A restart with an empty disk.
     DiskLoss,
@@ -44,9 +46,11 @@ pub fn class_of(name: &str) -> Option<FaultClass> {
 /// Returns whether `name` is a kind of fault that has one of the `tolerated` classes, or needs none.
 #[must_use]
 pub fn is_within(name: &str, tolerated: &[FaultClass]) -> bool {
-    kinds::all().any(|kind| {
-        kind.key.name == name && kind.class.is_none_or(|class| tolerated.contains(&class))
-    })
+    let is_tolerated = |class| {
+        tolerated.contains(&class)
+            || class == FaultClass::BitRot && tolerated.contains(&FaultClass::Corruption)
+    };
+    kinds::all().any(|kind| kind.key.name == name && kind.class.is_none_or(is_tolerated))
 }
 
 #[cfg(test)]
@@ -58,5 +62,12 @@ mod tests {
         let within =
             ["kill", "burst", "reboot", "flood"].map(|name| is_within(name, &[FaultClass::Kill]));
         assert_eq!(within, [true, true, false, false]);
+    }
+
+    #[test]
+    fn corruption_includes_bit_rot_which_has_no_read_errors() {
+        let within = |class| ["bit-rot", "sector-error"].map(|name| is_within(name, &[class]));
+        assert_eq!(within(FaultClass::BitRot), [true, false]);
+        assert_eq!(within(FaultClass::Corruption), [true, true]);
     }
 }

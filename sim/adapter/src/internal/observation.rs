@@ -12,6 +12,8 @@ use crate::server::TaskOutcome;
 pub enum MachineTask {
     /// Runs the maintenance command of this name for a fault.
     Maintenance(&'static str, FaultNumber),
+    /// Runs the operator's command for an outage, unless it is running.
+    Recover,
     /// Reads the replica's digest and its own values of these keys, as far as the engine offers them.
     ReadLocalState(Vec<Arc<[u8]>>),
 }

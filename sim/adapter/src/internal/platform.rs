@@ -55,6 +55,10 @@ pub struct Platform {
     pub has_client_library: bool,
     /// The names of the maintenance commands.
     pub maintenance: &'static [&'static str],
+    /// Whether the operator has a [command](super::MachineTask::Recover) that ends an outage.
+    pub has_recovery_command: bool,
+    /// The names of the assertions that a replica may violate wherever a disk fault would excuse its halt.
+    pub disk_fault_assertions: &'static [String],
     /// How the operator learns the results of its commands.
     pub operator: OperatorFeedback,
     /// Returns the engine's disk budget for some data, on a disk with at most this many bytes.

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::world::config::OutsiderFault::{Isolated, Planned};
 use crate::world::counters::Milestone;
 use crate::world::drawn_limits::recovery_allowance;
 use crate::world::script_cursor::ExpectationFilter;
@@ -64,6 +65,7 @@ mod precedence;
 mod recovery;
 mod recovery_audit;
 mod replica_audit;
+mod server_notes;
 mod state;
 pub(crate) mod stepping;
 
@@ -156,7 +158,7 @@ impl RunSpec {
 
     /// Returns the plan adapted to `subject`: liveness timeouts are multiplied and follow the drawn limits, and the core is
     /// enlarged until it contains one of the quorums that `subject` declares. If the membership can
-    /// change, the heal decides the core instead.
+    /// change, or if `subject` is a server, the heal decides the core instead.
     pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
         let mut plan = self
             .plan
@@ -165,7 +167,7 @@ impl RunSpec {
         plan.heal.progress_within = plan.heal.progress_within + allowance;
         plan.heal.first_answer_within = plan.heal.first_answer_within + allowance;
         plan.end.time += allowance;
-        if !plan.follows_membership() {
+        if !plan.follows_membership() && !subject.declared_platform().lists_tolerated_faults {
             let quorums = subject.quorums(&self.setup());
             plan.extend_core(missing_for_quorum(&quorums, &plan.heal.core));
         }
@@ -451,7 +453,7 @@ impl<J: TestOracle> Run<J> {
             (
                 LAST_QUORUM_AUDIT,
                 self.quorum_audits,
-                !self.world.subject().quorums(self.world.setup()).is_empty(),
+                self.world.has_quorum_audits(),
             ),
             (
                 RECOVERY_TIME,
@@ -572,11 +574,12 @@ impl<J: TestOracle> Run<J> {
             line.push_str(&format!(", software version {version}"));
         }
         if self.world.is_healed() {
-            let condition = match self.plan.heal.others {
-                NonCoreFault::Gone => "kept down",
-                NonCoreFault::Deaf => "receives no messages",
-                NonCoreFault::Mute => "loses all messages that it sends",
-                NonCoreFault::Chained => "reaches only one other replica",
+            let condition = match self.world.outsider_fault() {
+                Isolated => "cut off",
+                Planned(NonCoreFault::Gone) => "kept down",
+                Planned(NonCoreFault::Deaf) => "receives no messages",
+                Planned(NonCoreFault::Mute) => "loses all messages that it sends",
+                Planned(NonCoreFault::Chained) => "reaches only one other replica",
             };
             let all = (0..self.plan.cluster.replicas).map(Node);
             for node in all.filter(|node| !self.healed.contains(node)) {

@@ -144,10 +144,16 @@ impl Budget<'_> {
     pub fn choose_core(&self) -> Vec<Node> {
         let planned = &self.config.plan.heal.core;
         let is_fixed = !self.config.follows_membership;
-        if is_fixed && !planned.iter().any(|node| self.is_victim(*node)) {
+        let is_on = |node: &Node| !self.membership.log.is_shut_down(*node);
+        if !self.config.may_heal_partly() {
+            return self.config.replicas().filter(is_on).collect();
+        }
+        // The plan of any other engine has such a core from the start.
+        let has_quorum =
+            || !self.config.platform.lists_tolerated_faults || self.has_intact_quorums(planned);
+        if is_fixed && !planned.iter().any(|node| self.is_victim(*node)) && has_quorum() {
             return planned.clone();
         }
-        let is_on = |node: &Node| !self.membership.log.is_shut_down(*node);
         let preferred: MachineSet = planned.iter().copied().filter(is_on).collect();
         let is_large = planned.len() > self.machines.count() / 2 + 1;
         let required = if is_fixed || is_large || planned.len() == self.machines.count() {
@@ -181,7 +187,7 @@ impl Budget<'_> {
     /// Returns the sets of machines that the last-quorum audit runs on their own. They include sets
     /// that would be quorums if a wiped machine still held its member.
     pub fn audited_quorums(&self) -> Vec<Vec<Node>> {
-        let declared = self.config.subject.quorums(&self.config.setup);
+        let declared = self.config.quorums_after_outage();
         if declared.is_empty() || !self.config.follows_membership {
             return declared;
         }

@@ -373,6 +373,11 @@ impl Clients {
         requests.filter(|it| it.purpose == purpose).count()
     }
 
+    /// Returns whether any request is open.
+    pub fn are_waiting(&self) -> bool {
+        self.each.iter().any(|state| !state.requests.is_empty())
+    }
+
     /// Returns how often the open requests have been sent in all.
     pub fn open_attempts(&self) -> u64 {
         let requests = self.each.iter().flat_map(|state| &state.requests);

@@ -35,6 +35,7 @@ use super::machine::Machines;
 use super::nemesis::{Nemesis, RunPhase};
 use super::network::Network;
 use super::operator::monitor::MembershipMonitor;
+use super::operator::outage;
 use super::outbox::Outbox;
 use super::scheduled_event::ScheduledEvent;
 use super::storage_checks::StorageChecks;
@@ -245,5 +246,6 @@ impl<'o> DynCluster<'o> {
             self.ctx
                 .schedule_after(Span(0), ScheduledEvent::Boot { node, fault });
         }
+        outage::watch(self);
     }
 }

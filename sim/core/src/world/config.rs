@@ -13,12 +13,20 @@ use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
-use synod_scenario::internal::fault::{Fault, Partition, TriggerEvent};
+use synod_scenario::internal::fault::{Fault, NonCoreFault, Partition, TriggerEvent};
 use synod_scenario::internal::kinds::Trait;
 use synod_scenario::internal::knob_values;
 use synod_scenario::internal::plan::{Plan, Verb};
 
 use super::{disk_budget, quorum_audit};
+
+/// The lasting fault of a replica outside the core.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum OutsiderFault {
+    Planned(NonCoreFault),
+    /// It has no links, because the engine does not tolerate a kill.
+    Isolated,
+}
 
 /// The plan, the system under test and its settings. Cheap to clone.
 #[derive(Clone)]
@@ -210,6 +218,34 @@ impl RunConfig {
             positions,
             staleness,
         })
+    }
+
+    /// Returns whether the simulator may use the kind of fault `name` for a heal, an audit or a crash point.
+    pub fn may_inject(&self, name: &str) -> bool {
+        !self.platform.lists_tolerated_faults || self.subject.tolerates(name)
+    }
+
+    /// Returns whether a fault can keep a replica out of the cluster after the heal.
+    pub fn may_heal_partly(&self) -> bool {
+        self.may_inject("kill") || self.may_inject("partition")
+    }
+
+    /// Returns the fault that the replicas outside the core keep, if the plan asks for `planned`.
+    pub fn outsider_fault(&self, planned: NonCoreFault) -> OutsiderFault {
+        match planned {
+            NonCoreFault::Gone if !self.may_inject("kill") => OutsiderFault::Isolated,
+            _ if !self.may_inject("partition") => OutsiderFault::Planned(NonCoreFault::Gone),
+            _ => OutsiderFault::Planned(planned),
+        }
+    }
+
+    /// Returns the quorums that must serve on their own after all replicas have lost power.
+    pub fn quorums_after_outage(&self) -> Vec<Vec<Node>> {
+        if self.may_inject("power-loss") {
+            self.subject.quorums(&self.setup)
+        } else {
+            Vec::new()
+        }
     }
 
     pub fn min_election_timeout(&self) -> Span {

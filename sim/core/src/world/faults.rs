@@ -6,6 +6,7 @@ mod heal;
 pub(super) mod old_copies;
 mod reformat;
 
+use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 
@@ -302,12 +303,18 @@ impl FaultInjector<'_, '_> {
     }
 
     /// Returns whether a fault may destroy data on `node`, and if so makes `node` a victim. With a
-    /// fixed membership, the plan has already picked its victims within the budget.
+    /// fixed membership, the plan has already picked its victims so that a majority is intact. A server
+    /// may need more than that.
     fn admit_data_loss(&mut self, node: Node) -> bool {
-        if !self.cluster.config.follows_membership {
+        let config = &self.cluster.config;
+        let needs_more = || {
+            config.platform.lists_tolerated_faults
+                && config.subject.quorums(&config.setup) != majorities(config.setup.replicas)
+        };
+        if !config.follows_membership && !needs_more() {
             return true;
         }
-        if self.cluster.config.plan.budget == FaultBudget::Survivable
+        if config.plan.budget == FaultBudget::Survivable
             && !self.cluster.budget().can_spare_disk(node)
         {
             let why =

@@ -10,6 +10,7 @@ pub(super) mod goal;
 pub mod log;
 mod membership;
 pub(super) mod monitor;
+pub(super) mod outage;
 mod reported;
 pub(super) mod result_checker;
 mod settling;

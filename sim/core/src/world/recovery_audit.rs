@@ -57,6 +57,7 @@ pub(super) fn draw_core(budget: &Budget<'_>, now: Instant) -> Option<Vec<Node>> 
         quorums.retain(boots);
     }
     let index = draw(config, now, 1) % (2 * quorums.len() as u64);
+    quorums.retain(|_| config.may_heal_partly());
     let is_on = |node: &Node| !budget.membership.log.is_shut_down(*node);
     Some(match quorums.get(usize::try_from(index).ok()?) {
         Some(quorum) => quorum.nodes().collect(),

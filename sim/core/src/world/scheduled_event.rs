@@ -166,6 +166,8 @@ pub(super) enum ScheduledEvent {
     Commands(Node),
     /// The operator's poll timer fires.
     Operator,
+    /// The operator looks whether the healed cluster serves requests.
+    OutageWatch(super::operator::outage::OutageWatch),
     /// The operator repeats the request of this `transfer` step.
     TransferRetry(FaultNumber),
     /// The next request for the lock of this fault is due.

@@ -23,7 +23,7 @@ use super::livelock::LivelockDetector;
 use super::locks;
 use super::machine::Machines;
 use super::nemesis::RunPhase;
-use super::operator::{Operator, transfer};
+use super::operator::{Operator, outage, transfer};
 use super::scheduled_event::ScheduledEvent;
 use super::script_cursor::ScriptCursor;
 use super::trackers::situations;
@@ -250,6 +250,7 @@ impl<'o> DynSimulation<'o> {
             ScheduledEvent::Session(timer) => cluster.on_session_timer(timer),
             ScheduledEvent::Commands(node) => cluster.deliver_commands(node),
             ScheduledEvent::Operator => self.operator.on_poll(cluster),
+            ScheduledEvent::OutageWatch(last) => outage::on_timer(cluster, last),
             ScheduledEvent::TransferRetry(fault) => transfer::retry(cluster, fault),
             ScheduledEvent::Consumer(client) => {
                 consumers::on_timer(cluster, synod_adapter::ids::Client(client))

@@ -26,7 +26,7 @@ use super::audit_state::AuditSampling;
 use super::budget::excuses::Excuses;
 use super::clients::client::Purpose;
 use super::cluster::DynCluster;
-use super::config::RunConfig;
+use super::config::{OutsiderFault, RunConfig};
 use super::counters::{Effect, Milestone};
 use super::crash_point;
 use super::fencing_audit::{FencingFault, FencingSample};
@@ -169,6 +169,21 @@ impl<O: Observer> World<O> {
 
     pub(crate) const fn platform(&self) -> &Platform {
         &self.sim.cluster.config.platform
+    }
+
+    /// Returns whether the simulator may use the kind of fault `name` for its own checks.
+    pub(crate) fn may_inject(&self, name: &str) -> bool {
+        self.sim.cluster.config.may_inject(name)
+    }
+
+    pub(crate) fn has_quorum_audits(&self) -> bool {
+        !self.sim.cluster.config.quorums_after_outage().is_empty()
+    }
+
+    /// Returns the fault that the replicas outside the core keep after the heal.
+    pub(crate) fn outsider_fault(&self) -> OutsiderFault {
+        let config = &self.sim.cluster.config;
+        config.outsider_fault(config.plan.heal.others)
     }
 
     /// Returns the settings with which processes are created.

@@ -24,6 +24,10 @@ pub(crate) struct OperatorCommands {
     pub snapshot: Option<Template>,
     /// Ends an upgrade, once all members have the new version.
     pub raise_version: Option<Template>,
+    /// Ends an outage from which the server does not recover by itself. It runs on the first healed replica's
+    /// machine, whenever clients have had no result for 5 maximum election timeouts after the heal. It is not
+    /// interrupted, and must leave a working cluster alone.
+    pub recover: Option<Template>,
 }
 
 impl OperatorCommands {
@@ -47,6 +51,7 @@ impl OperatorCommands {
             &self.transfer,
             &self.snapshot,
             &self.raise_version,
+            &self.recover,
         ]
         .into_iter()
         .flatten()

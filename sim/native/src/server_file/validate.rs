@@ -14,7 +14,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::placeholders::{LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program};
-use super::{ServerFile, WireProtocol};
+use super::{Need, ServerFile, WireProtocol};
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::setup::trial_setup;
 
@@ -34,6 +34,7 @@ pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem
     }
     validator.check_client();
     validator.check_operator();
+    validator.check_needs();
     let mut problems = validator.problems;
     problems.sort_by_key(|it| it.place.as_ref().map(|place| place.start));
     if problems.is_empty() {
@@ -356,6 +357,29 @@ impl Validator<'_> {
                 command.place(),
                 "no shell runs this command",
                 "write sh -c '...'",
+            );
+        }
+    }
+
+    fn check_needs(&mut self) {
+        let file = self.file;
+        let Some(needs) = &file.needs else { return };
+        let help = "write [\"majority\"], which is the default";
+        self.require(!needs.is_empty(), needs.place(), "`needs` is empty", help);
+        let fewest = file.replicas.as_ref().map_or(1, |range| range[0]);
+        for need in needs.iter() {
+            let Need::Replica(node) = need else { continue };
+            self.require(
+                node.0 < fewest,
+                needs.place(),
+                &format!("the smallest cluster has no {node}"),
+                "raise the first number of `replicas`",
+            );
+            self.require(
+                file.operator.remove.is_none(),
+                needs.place(),
+                &format!("the cluster needs {node}, but `operator.remove` may remove it"),
+                "write \"all\", or delete the commands for membership changes",
             );
         }
     }

@@ -462,6 +462,5 @@ fn is_tolerated(run: &Run<RunChecker>, crash: CrashKind) -> bool {
         CrashKind::PowerLoss | CrashKind::Outage | CrashKind::OutageKeptElsewhere => "power-loss",
         CrashKind::Failure => "write-failure",
     };
-    let subject = run.world.subject();
-    !subject.declared_platform().lists_tolerated_faults || subject.tolerates(fault)
+    run.world.may_inject(fault)
 }

@@ -369,7 +369,8 @@ impl<J: TestOracle> Run<J> {
                 };
                 let reason =
                     quorum_stalled(cause, members, requests, format!("{within:#}"), symptoms);
-                Err(failure(Verdict::Liveness, reason).with_note(fork.full_disks()))
+                let note = fork.full_disks().or_else(|| self.note_on_outage(quorum));
+                Err(failure(Verdict::Liveness, reason).with_note(note))
             }
             _ => Ok(()),
         }

@@ -42,7 +42,8 @@ impl<J: TestOracle> Run<J> {
                 let note = self
                     .world
                     .full_disks()
-                    .map(|full| format!("{full} until the fork"));
+                    .map(|full| format!("{full} until the fork"))
+                    .or_else(|| self.note_on_partial_heal(core));
                 Err(
                     RunFailure::new(Verdict::Liveness, ProgressChecker::NAME, reason)
                         .with_note(note),

@@ -14,7 +14,7 @@ use synod_check::checkers::filter::{
     CheckFilter, DISK_BUDGET, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::progress::ProgressChecker;
-use synod_check::internal::with_detail;
+use synod_check::internal::{ALWAYS, with_detail};
 use synod_check::panics::{CaughtPanic, catch_panic};
 use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::EventLogRecorder;
@@ -371,6 +371,12 @@ impl<J: TestOracle> Run<J> {
     pub(super) fn most_severe_failure(&mut self, mut failure: RunFailure) -> RunFailure {
         if matches!(failure.class, Verdict::Liveness | Verdict::Expectation) {
             failure = failure.with_note(self.world.full_disks());
+        }
+        if failure.class == Verdict::Liveness {
+            failure = failure.with_note(self.note_on_partial_heal(&self.healed));
+        } else if failure.check == ALWAYS {
+            let node = self.world.observations().last_violator;
+            failure = failure.with_note(node.and_then(|node| self.note_on_assertion(node)));
         }
         if self.phase == Phase::Finished || failure.class == Verdict::Safety {
             return failure;

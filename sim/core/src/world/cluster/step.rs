@@ -155,8 +155,20 @@ impl DynCluster<'_> {
             }
             self.trackers.observations.runner_notes.clear();
             for observation in system.take_observations() {
-                if let Observation::WritePosition { request, position } = observation {
-                    self.clients.producers.on_position(request, position);
+                let expected = self.config.platform.disk_fault_assertions;
+                match observation {
+                    Observation::WritePosition { request, position } => {
+                        self.clients.producers.on_position(request, position);
+                    }
+                    Observation::AssertionEvaluated(_, name, Err(_))
+                        if expected.iter().any(|it| it == name)
+                            && self.storage_checks.injected.excuses_halt(node) =>
+                    {
+                        let why = format_args!("it may violate \"{name}\" after a disk fault");
+                        self.ctx.trace(node, "excused", why);
+                        continue;
+                    }
+                    _ => {}
                 }
                 self.trackers.observe(&mut self.ctx, node, observation);
             }

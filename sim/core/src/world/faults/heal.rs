@@ -6,8 +6,10 @@ use synod_scenario::internal::fault::NonCoreFault;
 use synod_scenario::internal::plan::HealScope;
 
 use super::FaultInjector;
+use crate::world::config::OutsiderFault;
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::{HEAL_RESTART, RunPhase};
+use crate::world::operator::outage;
 use crate::world::quorum_audit::format_nodes;
 use crate::world::scheduled_event::Port;
 
@@ -56,13 +58,18 @@ impl FaultInjector<'_, '_> {
         }
         let mut outsiders: Vec<Node> = self.cluster.config.replicas().collect();
         outsiders.retain(|node| !core.contains(node));
-        if others == NonCoreFault::Gone {
-            for node in &outsiders {
-                self.cluster.machines[*node].pending_crashes.clear();
-                self.cluster.machines[*node].banished = true;
-                self.cluster
-                    .lifecycle()
-                    .crash_without_fault(*node, CrashMode::Kill);
+        let others = self.cluster.config.outsider_fault(others);
+        for node in &outsiders {
+            match others {
+                OutsiderFault::Isolated => self.cluster.machines[*node].banished = true,
+                OutsiderFault::Planned(NonCoreFault::Gone) => {
+                    self.cluster.machines[*node].pending_crashes.clear();
+                    self.cluster.machines[*node].banished = true;
+                    self.cluster
+                        .lifecycle()
+                        .crash_without_fault(*node, CrashMode::Kill);
+                }
+                OutsiderFault::Planned(_) => {}
             }
         }
         self.heal(HealScope::All);
@@ -76,6 +83,7 @@ impl FaultInjector<'_, '_> {
             self.cluster.network.cut(&links);
         }
         self.cluster.connections().on_connectivity_change();
+        outage::watch(self.cluster);
     }
 
     /// Returns the links of `outsider`, a replica outside the core, that stay cut after the heal.
@@ -83,8 +91,12 @@ impl FaultInjector<'_, '_> {
         &self,
         outsider: Port,
         outsiders: &[Port],
-        fault: NonCoreFault,
+        fault: OutsiderFault,
     ) -> Vec<(Port, Port)> {
+        let OutsiderFault::Planned(fault) = fault else {
+            let network = &self.cluster.network;
+            return [network.links_to(outsider), network.links_from(outsider)].concat();
+        };
         match fault {
             NonCoreFault::Gone => Vec::new(),
             NonCoreFault::Deaf => self.cluster.network.links_to(outsider),

@@ -93,11 +93,7 @@ pub(super) fn why_undetectable(
 /// in effect. Returns `None` if there is no such quorum, or if the server has no quorum audits.
 pub(super) fn quorum_that_needs(cluster: &DynCluster<'_>, copy: Node) -> Option<Vec<Node>> {
     let (budget, log) = (cluster.budget(), &cluster.membership.log);
-    cluster
-        .config
-        .subject
-        .quorums(&cluster.config.setup)
-        .first()?;
+    cluster.config.quorums_after_outage().first()?;
     let possible = Vec::from_iter(log.possible().flat_map(|it| budget.quorums_of(it)));
     let needs_copy = |nodes: &Vec<Node>| {
         possible.iter().all(|quorum| {

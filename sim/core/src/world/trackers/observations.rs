@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::Node;
 use synod_adapter::assert::collector;
-use synod_adapter::internal::Observation;
+use synod_adapter::internal::{AssertionKind, Observation};
 use synod_reports::internal::Family;
 
 use super::Trackers;
@@ -21,6 +21,8 @@ pub(crate) struct ObservationTracker {
     pub counts: BTreeMap<Family, BTreeMap<String, u64>>,
     /// The reported values of each part of the replicas' local states.
     pub local_state: BTreeMap<String, BTreeMap<Node, String>>,
+    /// The replica that has last violated an assertion.
+    pub last_violator: Option<Node>,
     /// The indexes of the current step's notes that are no lines of the engine's log, in order.
     pub runner_notes: Vec<usize>,
 }
@@ -38,6 +40,9 @@ impl Trackers {
             Observation::IndefiniteReply => self.answers.on_reply(node, ctx.now),
             Observation::AssertionDeclared(kind, name) => self.sometimes.declare(kind, name),
             Observation::AssertionEvaluated(kind, name, result) => {
+                if kind != AssertionKind::Sometimes && result.is_err() {
+                    seen.last_violator = Some(node);
+                }
                 collector::record(kind, name, result.is_ok(), || {
                     result.err().unwrap_or_default()
                 })

@@ -21,7 +21,7 @@ kinds! {
     /// kill = "r2"
     /// ```
     "bit-rot": ValueKind::ReplicasOr(&SECTORS), action(&["bitrot", "rot", "corrupt-disk"]) => {
-        class: Some(FaultClass::Corruption),
+        class: Some(FaultClass::BitRot),
         traits: &[Instantaneous, Storage, DestroysData],
         describe: describe_sectors,
         apply: |fault, host| host.apply(Operation::Corrupt(sectors(fault))),
