@@ -1,5 +1,6 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
+mod activity;
 pub mod feed;
 mod file_names;
 mod observation;
@@ -14,6 +15,7 @@ use std::ops::Range;
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
+pub use self::activity::{Activity, CostPart, CpuCosts, RunStatus};
 pub use self::file_names::FileNames;
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
 pub use self::platform::{
@@ -23,6 +25,7 @@ pub use self::random_stream::RandomStream;
 pub use self::runner::{Runner, allow_step_reuse, may_reuse_steps};
 pub use crate::__test_methods as test_methods;
 use crate::Node;
+use crate::time::Instant;
 
 /// The part of a disk operation that [`DiskOp`] cannot express.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -81,6 +84,9 @@ pub struct Received {
 
 /// The kernel of a [`Process`](crate::Process) that is a whole machine.
 pub trait OperatingSystem {
+    /// Tells the runner where the next step is in its run. The step must not depend on that.
+    fn announce_step(&self, activity: Activity, now: Instant);
+
     /// Removes the observations of the steps so far.
     fn take_observations(&mut self) -> Vec<Observation>;
 

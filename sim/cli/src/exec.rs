@@ -40,7 +40,7 @@ impl ExecOptions {
     }
 
     /// Starts the engine, if there is one, and makes it the default.
-    pub fn install(&self, command: &Command) -> Result<(), CommandError> {
+    pub fn install(&self, command: &Command, is_quiet: bool) -> Result<(), CommandError> {
         let step_timeout = self.step_timeout();
         match (&self.exec, &self.server) {
             (None, None) => Ok(()),
@@ -50,6 +50,9 @@ impl ExecOptions {
             (None, Some(argument)) => {
                 let file = built_in_servers::locate(argument).map_err(CommandError::usage)?;
                 let needs_trial = !matches!(command, Command::Worker);
+                if needs_trial {
+                    server_file::watch_runs(is_quiet);
+                }
                 server_file::install(argument, &file, step_timeout, needs_trial)
             }
             (Some(_), Some(_)) => Err(CommandError::usage(

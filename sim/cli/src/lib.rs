@@ -88,6 +88,7 @@ mod schema;
 mod server_file;
 mod server_trial;
 mod shrink;
+mod slow_runs;
 mod summary;
 mod sweep;
 mod sweep_report;
@@ -245,13 +246,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     terminal::init(&cli.global);
     let is_harness = !catalog::external().is_empty();
     let exec = ExecOptions::from_arg_matches(&matches).map_err(terminal::CommandError::usage);
-    if let Err(error) = exec.and_then(|exec| exec.install(&cli.command)) {
+    interrupt::allow_exit("The output is incomplete.");
+    if let Err(error) = exec.and_then(|exec| exec.install(&cli.command, cli.global.quiet)) {
+        interrupt::forbid_exit();
         return error.report();
     }
     let invocation = Invocation::of_catalog();
     terminal::install_command(&invocation, is_harness);
     exec::warn_if_unused(&invocation, &cli.command, &matches);
-    interrupt::allow_exit("The output is incomplete.");
     let status = match cli.command {
         Command::Sweep(arguments) => sweep::run(&invocation, &arguments, &cli.global),
         Command::Replay(arguments) => replay::run(&invocation, &arguments, &cli.global),

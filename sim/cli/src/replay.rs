@@ -10,7 +10,7 @@ use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
-use synod_core::internal::run::{Recording, RunDetails, RunSpec, run_in_detail};
+use synod_core::internal::run::RunSpec;
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::fingerprint::untagged;
 use synod_reports::internal::reach::is_reach_key;
@@ -19,7 +19,7 @@ use synod_reports::table::{duration, grouped};
 use synod_scenario::internal::plan::run_length;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
-use synod_sweep::internal::job::{DetailedReport, JobReport};
+use synod_sweep::internal::job::{DetailedReport, JobReport, runner_error};
 use synod_sweep::internal::source::ReproMetadata;
 use synod_sweep::internal::{Invocation, report_html};
 use synod_sweep::outputs::OutputGuard;
@@ -124,33 +124,13 @@ fn try_run(
     } else {
         Artifacts::Story
     };
-    let executed = execute(
+    let (replayed, trace) = execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
         keep,
         true,
-    );
-    if arguments.debugger.gdb
-        && executed
-            .as_ref()
-            .is_err_and(|error| error.status == exit::HARNESS)
-    {
-        // The runner has given up, as it does at an endless loop. gdb can still see the run up to there.
-        let spec = RunSpec {
-            record: Recording::Story,
-            ..spec_of(arguments)?
-        };
-        let mut details = RunDetails::default();
-        let log = run_in_detail(&spec, &mut details).tale;
-        arguments.debugger.debug(
-            &spec,
-            arguments.look.until_stop(&log)?,
-            &details.trace.events,
-            arguments.narrow.node(),
-        )?;
-    }
-    let (replayed, trace) = executed?;
+    )?;
     let ReplayedRun {
         report,
         named,
@@ -158,7 +138,18 @@ fn try_run(
     } = &replayed;
     let record = &report.line.record;
     let compared = compared(invocation, report, &arguments.run);
+    // The events and the files up to such an error often explain it.
+    let runner_error = runner_error(invocation.engine, record);
     match arguments.format {
+        Format::Json | Format::Jsonl if runner_error.is_some() => {}
+        Format::Human if runner_error.is_some() => {
+            print(&event_log_output(
+                arguments,
+                report,
+                &trace.events,
+                global.verbose,
+            )?);
+        }
         Format::Human => {
             print(&event_log_output(
                 arguments,
@@ -204,7 +195,7 @@ fn try_run(
             .map_err(CommandError::unwritten(folder))?;
         print_stderr(&format!("Exported to: {}", folder.display()));
     }
-    if let Some(copies) = arguments.verify_copies {
+    if let Some(copies) = arguments.verify_copies.filter(|_| runner_error.is_none()) {
         crate::verify_copies::verify(&spec_for("--verify-copies")?, record, copies)?;
         print_stderr(&format!(
             "{copies} of {copies} copies ended with digest {}",
@@ -219,7 +210,7 @@ fn try_run(
             &trace.events,
             arguments.narrow.node(),
         )?;
-        if debugged.digest != record.digest {
+        if debugged.digest != record.digest && runner_error.is_none() {
             return Ok(fail(
                 exit::NONDETERMINISTIC,
                 "nondeterminism: the run under gdb has another digest",
@@ -230,6 +221,11 @@ fn try_run(
             debugged.verdict.name(),
             debugged.digest
         ));
+    }
+    if let Some(error) = runner_error {
+        // A repetition for `--export` or `--gdb` has met it again.
+        invocation.runner().and_then(|runner| runner.take_error());
+        return Err(HarnessError(error).into());
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
         if !is_shrunk(&arguments.which.target) {

@@ -49,6 +49,15 @@ pub(crate) fn install(_: &str, _: &Path, _: Duration, _: bool) -> Result<(), Com
     Err(CommandError::usage(UnsupportedPlatform))
 }
 
+/// Has the runs of servers explain themselves while they are slow, and at an interrupt.
+pub(crate) fn watch_runs(is_quiet: bool) {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    let own_runs = synod_native::internal::running;
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    let own_runs = Vec::new;
+    crate::slow_runs::watch(own_runs, is_quiet);
+}
+
 /// Reports that the server or its client cannot run, with the requirements that its file states.
 pub(crate) fn unusable(file: &Path, error: impl ToString) -> CommandError {
     let note = requirements_note(file).unwrap_or_default();

@@ -11,6 +11,7 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use indicatif::ProgressBar;
 use synod_adapter::catalog::default_subject;
+use synod_adapter::internal::CpuCosts;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::internal::run;
@@ -50,7 +51,7 @@ use crate::terminal::{
     self, CommandError, fail, own_command, print, print_stderr, shell_quote, warn,
 };
 use crate::track::TrackOptions;
-use crate::{exit, interrupt, units};
+use crate::{exit, interrupt, slow_runs, units};
 
 /// Arguments of `sweep`.
 #[derive(Args, Clone, Debug)]
@@ -219,7 +220,7 @@ pub(crate) fn run(invocation: &Invocation, arguments: &SweepArgs, global: &Globa
         Some(path) => resume(invocation, path),
         None => begin(invocation, arguments),
     };
-    let status = prepared.and_then(|prepared| sweep(arguments, global, prepared));
+    let status = prepared.and_then(|prepared| sweep(invocation, arguments, global, prepared));
     status.unwrap_or_else(|error| error.report())
 }
 
@@ -398,6 +399,7 @@ fn check_outputs(
 }
 
 fn sweep(
+    invocation: &Invocation,
     arguments: &SweepArgs,
     global: &GlobalOptions,
     prepared: PreparedSweep,
@@ -480,6 +482,8 @@ fn sweep(
         results: Box::new(before.into_iter().flatten()),
         known_cost: cost,
     };
+    // The trial is no part of the sweep.
+    slow_runs::take_cpu_costs(invocation);
     let SweepResult {
         summary,
         broken,
@@ -487,6 +491,7 @@ fn sweep(
         repeated_otherwise,
     } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
     interrupt::forbid_exit();
+    let costs = slow_runs::take_cpu_costs(invocation);
     let written = unwritten.is_none();
     let mut verdict = SweepVerdict::of(&summary);
     verdict.warn(expired);
@@ -566,7 +571,14 @@ fn sweep(
             (Some(tables), false) => terminal::progress_line(global, &tables),
             (None, _) => {}
         }
-        show(&summary, verdict, &info, written, arguments.format, global);
+        show(
+            (&summary, &costs),
+            verdict,
+            &info,
+            written,
+            arguments.format,
+            global,
+        );
         print_reproduce_commands(&summary.failures, &shrunk, &info, &path);
     });
     for failure @ Failure { scenario, seed, .. } in &repeated_otherwise {
@@ -636,7 +648,7 @@ impl ProgressListener for TerminalProgress<'_> {
 }
 
 fn show(
-    summary: &Summary,
+    (summary, costs): (&Summary, &CpuCosts),
     verdict: &SweepVerdict,
     info: &RunInfo,
     path: Option<&Path>,
@@ -649,6 +661,7 @@ fn show(
         Format::Human => {
             let title = path.map_or_else(|| info.title(), |path| title_of(path, info));
             print_verdict(summary, verdict, &title, global);
+            print(&slow_runs::describe(costs));
             if let Some(path) = path {
                 print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));

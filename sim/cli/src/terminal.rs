@@ -192,9 +192,12 @@ pub fn interrupt_flag() -> Arc<AtomicBool> {
         let flag = Arc::new(AtomicBool::new(false));
         let set = Arc::clone(&flag);
         let handler = move || {
-            if set.swap(true, Ordering::Relaxed) {
+            if set.load(Ordering::Relaxed) {
                 std::process::exit(i32::from(exit::INTERRUPTED));
             }
+            // The flag ends the workers, and with them their runs.
+            crate::slow_runs::report_all();
+            set.store(true, Ordering::Relaxed);
             crate::interrupt::start_grace_period();
         };
         if let Err(error) = ctrlc::set_handler(handler) {

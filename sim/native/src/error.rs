@@ -2,6 +2,8 @@
 
 use std::io;
 
+use synod_adapter::Output;
+
 use crate::kernel::gaps::Gap;
 use crate::kernel::output::{MIB_PER_BOOT, MIB_PER_SECOND};
 use crate::kernel::platform::MEMORY_BYTES;
@@ -52,6 +54,9 @@ pub(crate) enum RunnerError {
     },
     #[error("{0}")]
     Configuration(String),
+    /// Another error, with the log lines of the step that it has ended.
+    #[error("{0}")]
+    AfterNotes(Box<Self>, Vec<Output>),
     #[error("a system call of the runner failed: {0}")]
     Host(#[from] io::Error),
 }

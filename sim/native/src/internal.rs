@@ -3,6 +3,7 @@
 pub use crate::clients::fuzzing::{decode_http_reply, decode_resp_reply};
 pub use crate::server::install_selected;
 pub use crate::standalone::{Ending, Standalone, Streams};
+pub use crate::status::running;
 
 /// Says what differs if programs see the host's CPU, and not the fixed one.
 #[must_use]

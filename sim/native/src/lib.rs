@@ -33,6 +33,7 @@ mod admin;
 mod antithesis;
 mod blame;
 mod clients;
+mod cpu_costs;
 mod digest_output;
 mod error;
 mod frames;
@@ -49,6 +50,7 @@ mod setup;
 mod stacks;
 mod standalone;
 mod startup;
+mod status;
 mod step;
 mod step_cache;
 #[cfg(test)]

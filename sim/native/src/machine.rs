@@ -140,7 +140,13 @@ impl Machine {
     ) -> Result<Response, RunnerError> {
         let mut outputs = Vec::new();
         match stimulus {
-            Stimulus::Step(now, input) => self.step(replica, *now, input, &mut outputs)?,
+            Stimulus::Step(now, input) => {
+                let result = self.step(replica, *now, input, &mut outputs);
+                if let Err(error) = result {
+                    outputs.retain(|output| matches!(output, Output::Note(_)));
+                    return Err(RunnerError::AfterNotes(Box::new(error), outputs));
+                }
+            }
             Stimulus::PeerPowerLoss(peer, received) => {
                 sessions::on_power_loss(&mut self.kernel.net, *peer, *received)
             }
@@ -188,6 +194,7 @@ impl Machine {
                 .map(|time| (time - UPTIME).div_ceil(self.clock_speed)),
             role: self.role,
             received: (0..replica.setup.replicas).map(received).collect(),
+            is_ready: self.is_ready,
             is_starting: self.startup.iter().any(|startup| !startup.is_done()),
             is_in_maintenance: self.commands.has_maintenance(),
             ..std::mem::take(&mut self.response)
@@ -256,8 +263,9 @@ impl Machine {
             }
         }
         loop {
-            self.deadline = scheduler::run(&mut self.kernel, monotonic)?;
+            let deadline = scheduler::run(&mut self.kernel, monotonic);
             self.pass_on_effects(now, out);
+            self.deadline = deadline?;
             let kernel = &mut self.kernel;
             let has_news = self.commands.collect(kernel, out)
                 | self.clients.collect(kernel, self.role, out)

@@ -4,11 +4,13 @@ use std::net::TcpStream;
 use std::rc::Rc;
 
 use synod_adapter::internal::{
-    DiskDetail, MachineTask, MemoryOp, Observation, OperatingSystem, Received, may_reuse_steps,
+    Activity, CostPart, DiskDetail, MachineTask, MemoryOp, Observation, OperatingSystem, Received,
+    may_reuse_steps,
 };
 use synod_adapter::log_event::LogEvent;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::{Task, TaskOutcome};
+use synod_adapter::time::{Instant, Span};
 use synod_adapter::{Input, Node, Now, OpId, Output, Process, Setup};
 
 use crate::error::RunnerError;
@@ -17,9 +19,9 @@ use crate::kernel::tasks::ProcessId;
 use crate::machine::Machine;
 use crate::server::Definition;
 use crate::server_log::Role;
-use crate::stacks;
 use crate::step::{MachineInput, Response, Stimulus};
 use crate::step_cache::Cursor;
+use crate::{cpu_costs, stacks, status};
 
 /// All that determines a boot, apart from its stimuli.
 pub(crate) struct Installation {
@@ -99,6 +101,10 @@ impl Replica {
         let (server, mut earlier) = (self.installation.server, std::mem::take(&mut self.last));
         self.last = self.respond(stimulus).unwrap_or_else(|error| Response {
             observations: vec![Observation::RunnerError(server.describe(&error))],
+            outputs: match error {
+                RunnerError::AfterNotes(_, notes) => notes,
+                _ => Vec::new(),
+            },
             ..Response::default()
         });
         server.recorder.record(&self.last);
@@ -148,6 +154,15 @@ impl Process for Replica {
 }
 
 impl OperatingSystem for Replica {
+    fn announce_step(&self, activity: Activity, now: Instant) {
+        status::on_step(self.installation.node, activity, Span(now.0));
+        cpu_costs::enter(match activity {
+            Activity::Audit => CostPart::Audits,
+            Activity::Faults | Activity::Healed if self.last.is_ready => CostPart::Workload,
+            _ => CostPart::Boot,
+        });
+    }
+
     fn take_observations(&mut self) -> Vec<Observation> {
         std::mem::take(&mut self.last.observations)
     }

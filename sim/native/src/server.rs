@@ -1,5 +1,6 @@
 //! The [`Subject`] that a server file describes.
 
+use std::any::Any;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
@@ -8,7 +9,7 @@ use std::{fs, io};
 
 use synod_adapter::Capabilities;
 use synod_adapter::ids::REPLICAS_MAX;
-use synod_adapter::internal::{Platform, Runner};
+use synod_adapter::internal::{CpuCosts, Platform, RunStatus, Runner};
 use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::{Features, NativeServer, TrialReport};
@@ -31,8 +32,9 @@ use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, ServerFile, WireProtocol};
 use crate::server_log::Role;
+use crate::status::{self, Watch};
 use crate::trace::cpu;
-use crate::{antithesis, setup, transcript};
+use crate::{antithesis, cpu_costs, setup, transcript};
 
 /// The reason why a server cannot be tested.
 #[derive(Debug, thiserror::Error)]
@@ -163,7 +165,8 @@ impl Definition {
     }
 
     pub fn describe(&self, error: &RunnerError) -> String {
-        unrunnable(self.file, error).to_string()
+        let status = status::of_this_thread().map(|it| format!("\nThe run was {it}"));
+        unrunnable(self.file, error).to_string() + &status.unwrap_or_default()
     }
 }
 
@@ -259,6 +262,7 @@ impl Server {
     /// # Errors
     /// Fails if a setup command fails, or if the server ends or does not listen for clients.
     pub fn check_start(&self) -> Result<(), ServerError> {
+        let _watch = Watch::begin("the start of one replica".to_owned());
         self.0
             .try_starts()
             .map(drop)
@@ -305,6 +309,18 @@ impl Runner for &Definition {
 
     fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {
         transcript::first_difference(run)
+    }
+
+    fn watch_run(&self, name: String) -> Option<Box<dyn Any>> {
+        Some(Box::new(Watch::begin(name)))
+    }
+
+    fn running(&self) -> Vec<RunStatus> {
+        status::running()
+    }
+
+    fn take_cpu_costs(&self) -> CpuCosts {
+        cpu_costs::take()
     }
 
     fn real_name(&self, name: FileName) -> Option<String> {

@@ -9,6 +9,7 @@ use synod_adapter::internal::{AssertionKind, Observation, template};
 
 use crate::kernel::output::LineBuffer;
 use crate::server_file::{LeaderPatterns, Pattern, ServerFile};
+use crate::status;
 
 /// The rest of a longer line is dropped.
 const LINE_MAX: usize = 64 << 10;
@@ -104,6 +105,7 @@ impl ServerLog {
                 .extend(Some(quoted).filter(|text| !text.is_empty()));
             lines.extend(Some(printable(&line)).filter(|text| !text.is_empty()));
         }
+        lines.iter().for_each(|line| status::on_log_line(line));
         self.recent
             .drain(..self.recent.len().saturating_sub(RECENT_LINES));
         lines

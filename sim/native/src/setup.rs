@@ -212,10 +212,11 @@ fn run_all(
     let seconds = WAITING_SECONDS_MAX * u64::from(file.timeout_multiplier());
     for program in programs {
         let (process, mut log) = (kernel.start(program, DATA)?, ServerLog::default());
-        let outcome = match run(&mut kernel, process, seconds, &mut log, seen, |_| false)? {
-            Some(Exit::Status(0)) => continue,
-            Some(exit) => exit.to_string(),
-            None => format!(
+        let outcome = match run(&mut kernel, process, seconds, &mut log, seen, |_| false) {
+            Ok(Some(Exit::Status(0))) => continue,
+            Ok(Some(exit)) => exit.to_string(),
+            Err(error) => format!("was stopped, because {error}"),
+            Ok(None) => format!(
                 "did not end within {seconds} simulated seconds; no server runs during the setup, unlike in `bootstrap`"
             ),
         };
@@ -252,15 +253,24 @@ pub(crate) fn check_start(
     let [waiting, listening] = [WAITING_SECONDS_MAX, LISTENING_SECONDS_MAX]
         .map(|seconds| seconds * u64::from(server.file.timeout_multiplier()));
     let mut log = ServerLog::default();
-    run(&mut kernel, process, waiting, &mut log, seen, |kernel| {
-        is_up(kernel) || kernel.net.is_used
-    })?;
-    run(&mut kernel, process, listening, &mut log, seen, &mut is_up)?;
-    // A server can also fail just after it has started to listen.
-    let exit = run(&mut kernel, process, 1, &mut log, seen, |kernel| {
-        is_up(kernel);
-        false
-    })?;
+    let mut start = || {
+        run(&mut kernel, process, waiting, &mut log, seen, |kernel| {
+            is_up(kernel) || kernel.net.is_used
+        })?;
+        run(&mut kernel, process, listening, &mut log, seen, &mut is_up)?;
+        // A server can also fail just after it has started to listen.
+        run(&mut kernel, process, 1, &mut log, seen, |kernel| {
+            is_up(kernel);
+            false
+        })
+    };
+    let exit = match start() {
+        Ok(exit) => exit,
+        Err(error) => {
+            let outcome = format!("was stopped, because {error}");
+            return Err(failure(&kernel, (&program, process), outcome, log));
+        }
+    };
     let outcome = match exit {
         Some(exit @ Exit::Status(0)) => format!("{exit}, but a server must stay in the foreground"),
         Some(exit) if setup.replicas == 1 => {
@@ -304,7 +314,7 @@ fn run(
     let mut end = kernel.now() + seconds * SECOND;
     loop {
         let start = kernel.now();
-        let deadline = scheduler::run(kernel, start)?;
+        let deadline = scheduler::run(kernel, start);
         if kernel.scheduler.is_working() {
             end += kernel.now() - start;
         }
@@ -317,7 +327,7 @@ fn run(
                 _ => {}
             }
         }
-        match (kernel.tasks.exit_of(process), deadline) {
+        match (kernel.tasks.exit_of(process), deadline?) {
             (None, Some(time)) if time < end && !is_done(kernel) => advance_to(kernel, time),
             (exit, _) => {
                 assertions.finish(seen);

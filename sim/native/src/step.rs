@@ -68,6 +68,7 @@ pub(crate) struct Response {
     pub role: Role,
     /// By peer.
     pub received: Vec<Option<Received>>,
+    pub is_ready: bool,
     pub is_starting: bool,
     pub is_in_maintenance: bool,
 }

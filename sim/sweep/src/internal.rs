@@ -10,6 +10,7 @@ pub mod shrink_job;
 pub mod source;
 pub mod test_support;
 pub mod track_file;
+pub mod worker_news;
 
 use std::fs;
 use std::path::Path;

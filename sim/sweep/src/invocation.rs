@@ -94,6 +94,9 @@ pub(crate) struct WorkerSetup {
     pub settings: Settings,
     #[serde(default = "Invocation::of_catalog")]
     pub invocation: Invocation,
+    /// The value of [`Settings::shows_printed`], which stored settings omit.
+    #[serde(default)]
+    pub shows_printed: bool,
 }
 
 #[cfg(test)]

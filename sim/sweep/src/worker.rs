@@ -9,6 +9,7 @@
 //! | Line | Meaning |
 //! |---|---|
 //! | `start NUMBER SEED SCENARIO` | a job is about to run |
+//! | `news JSON` | the state and the costs of a server's runs, every second and after each job |
 //! | `trace JSON` | the job's [`TypedTrace`], unless that is empty |
 //! | `done JSON` | the job's [`JobReport`](crate::internal::job::JobReport) |
 //! | `fail JSON` | a string that says why the job cannot be run |
@@ -24,6 +25,7 @@ use synod_scenario::internal::plan::run_length;
 use crate::internal::job::{DetailedReport, execute_for};
 use crate::internal::scenario_source;
 use crate::internal::source::PlanSource;
+use crate::internal::worker_news::News;
 use crate::invocation::{Invocation, WorkerSetup};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
@@ -84,6 +86,25 @@ pub(crate) fn parse_trace(line: &str) -> Option<TypedTrace> {
     serde_json::from_str(line.strip_prefix(PROTOCOL_PREFIX)?.strip_prefix(TRACE)?).ok()
 }
 
+const NEWS: &str = "news";
+
+/// Parses the news in a line of a worker's output, if it has any.
+pub(crate) fn parse_news(line: &str) -> Option<News> {
+    serde_json::from_str(line.strip_prefix(PROTOCOL_PREFIX)?.strip_prefix(NEWS)?).ok()
+}
+
+fn send_news(invocation: &Invocation) {
+    if let Some(runner) = invocation
+        .runner()
+        .filter(|_| invocation.platform().limits_own_steps)
+    {
+        // The lock keeps an older state from following a newer one.
+        let _in_order = std::io::stdout().lock();
+        let (running, costs) = (runner.running(), runner.take_cpu_costs());
+        send(NEWS, &json(&News { running, costs }));
+    }
+}
+
 /// The environment variable that tells a worker that its first job killed the previous worker. The
 /// worker then logs each replica step of that job, so that the fatal step can be reported.
 pub const LOG_STEPS_ENV: &str = "SYNOD_WORKER_AFTER_A_DEATH";
@@ -113,7 +134,15 @@ pub fn work_from(
 ) -> u8 {
     // The coordinator may die before it has sent its own invocation.
     let own = Invocation::of_catalog();
-    if !own.platform().limits_own_steps {
+    if own.platform().limits_own_steps {
+        let own = own.clone();
+        std::thread::spawn(move || {
+            loop {
+                std::thread::sleep(Duration::from_secs(1));
+                send_news(&own);
+            }
+        });
+    } else {
         std::thread::spawn(watch_for_hung_step);
     }
     let (sender, lines) = mpsc::sync_channel(64);
@@ -135,9 +164,11 @@ pub fn work_from(
         .map_err(|error| error.to_string())
         .and_then(
             |WorkerSetup {
-                 settings,
+                 mut settings,
                  invocation,
+                 shows_printed,
              }| {
+                settings.shows_printed = shows_printed;
                 memory_limit::limit(run_length::memory_limit(address_space, settings.length));
                 Ok((open(&settings)?, settings, invocation))
             },
@@ -176,6 +207,7 @@ pub fn work_from(
             &mut |scenario| send("start", &format!("{} {seed} {scenario}", item.number)),
         );
         watchdog::set_step_logging(false);
+        send_news(&invocation);
         match done {
             Ok(DetailedReport { mut report, trace }) => {
                 if jobs.is_multiple_of(16) {

@@ -13,12 +13,13 @@ use synod_core::internal::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
 use crate::github_log::escape_workflow_commands;
+use crate::internal::worker_news;
 use crate::invocation::{Invocation, WorkerSetup};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit::is_allocation_failure;
 use crate::resource_usage::process_cpu_time;
 use crate::settings::{Job, Settings};
-use crate::worker::{LOG_STEPS_ENV, WorkerMessage, parse_trace};
+use crate::worker::{LOG_STEPS_ENV, WorkerMessage, parse_news, parse_trace};
 
 /// The environment variable that keeps the allocator from returning freed memory to the system.
 /// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
@@ -112,21 +113,24 @@ impl WorkerProcess {
                 let _ = writeln!(std::io::stderr(), "{}", escape_workflow_commands(line));
             }
         };
-        let (sender, messages) = mpsc::channel();
+        let (id, (sender, messages)) = (process.id(), mpsc::channel());
         let stdout = process.stdout.take().expect("stdout is piped");
         std::thread::spawn(move || {
             let mut trace = TypedTrace::default();
             for line in lines_of(stdout) {
                 if let Some(message) = WorkerMessage::parse(&line) {
                     if sender.send((message, std::mem::take(&mut trace))).is_err() {
-                        return;
+                        break;
                     }
                 } else if let Some(parsed) = parse_trace(&line) {
                     trace = parsed;
+                } else if let Some(news) = parse_news(&line) {
+                    worker_news::on_news(id, news);
                 } else {
                     printed(&line);
                 }
             }
+            worker_news::on_exit(id);
         });
         let diagnostics = Arc::new(Mutex::new(Diagnostics::default()));
         let (shared, pipe) = (
@@ -161,6 +165,7 @@ impl WorkerProcess {
         let _ = child.write(&WorkerSetup {
             settings: settings.clone(),
             invocation: invocation.clone(),
+            shows_printed,
         });
         Ok(child)
     }

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::cell::Cell;
 use std::time::Duration;
 
+use super::{CpuCosts, RunStatus};
 use crate::FileName;
 
 /// Runs the replicas of `--exec` or `--server`.
@@ -44,6 +45,21 @@ pub trait Runner {
     /// Returns the CPU time of the descendants that this process has not waited for.
     fn unreaped_cpu_time(&self) -> Duration {
         Duration::ZERO
+    }
+
+    /// Lists this thread's next run under `name` in [`Self::running`], until the result is dropped.
+    fn watch_run(&self, _name: String) -> Option<Box<dyn Any>> {
+        None
+    }
+
+    /// Describes the runs of this process.
+    fn running(&self) -> Vec<RunStatus> {
+        Vec::new()
+    }
+
+    /// Takes the costs of the runs of this process, if the runner measures them.
+    fn take_cpu_costs(&self) -> CpuCosts {
+        CpuCosts::NONE
     }
 
     /// Ends the processes that wait for another run.

@@ -42,6 +42,7 @@ use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{PORT, RunFailure, TestOracle};
+use synod_reports::aliases::run_name;
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::warnings::UNFINISHED_AUDIT;
@@ -282,6 +283,8 @@ pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
         let failure = RunFailure::new(Verdict::Panic, PORT, FailureReason::text(message));
         return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     }
+    let name = || run_name(&spec.plan.scenario, spec.plan.seed);
+    let _watched = subject.runner().and_then(|it| it.watch_run(name()));
     let new_checker = || spec.checker_for(subject);
     // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {

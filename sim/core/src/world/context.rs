@@ -65,6 +65,8 @@ pub(super) struct SimContext<O: ?Sized> {
     /// Whether there was a leader change, a boot, a crash or a disk error since the last
     /// acknowledgement to a client. The next acknowledgement is then more likely to be audited.
     pub recently_disrupted: bool,
+    /// Whether this is the fork of an audit.
+    pub is_audit: bool,
     /// The number of replicas.
     pub replicas: u16,
     /// Must be the last field, so that `SimContext<O>` coerces to [`Context`].
@@ -88,6 +90,7 @@ impl SimContext<()> {
             next_trace_number: 0,
             stopped_by_observer: false,
             recently_disrupted: false,
+            is_audit: false,
             replicas: u16::from(plan.cluster.replicas),
             observer: (),
         }
@@ -106,6 +109,7 @@ impl SimContext<()> {
             next_trace_number: self.next_trace_number,
             stopped_by_observer: self.stopped_by_observer,
             recently_disrupted: self.recently_disrupted,
+            is_audit: self.is_audit,
             replicas: self.replicas,
             observer,
         }
@@ -127,6 +131,7 @@ impl Context<'_> {
             next_trace_number: self.next_trace_number,
             stopped_by_observer: self.stopped_by_observer,
             recently_disrupted: self.recently_disrupted,
+            is_audit: self.is_audit,
             replicas: self.replicas,
             observer: (),
         }
@@ -188,6 +193,7 @@ impl Context<'_> {
 
     /// Marks the point in the event log where a fork leaves the original run.
     pub fn emit_fork_start(&mut self, circumstances: &str) {
+        self.is_audit = true;
         let fork = FaultIdentity::new(FORK, FaultNumber::NONE, []);
         let detail = format_args!("fork of the run, in which {circumstances},");
         self.emit_fault(FaultStage::Begins, &fork, detail);

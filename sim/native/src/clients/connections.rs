@@ -386,6 +386,9 @@ fn answer(
         let request = (*client, *sequence);
         seen.push(Observation::WritePosition { request, position });
     }
+    if let Some(reply) = reply.filter(|_| !matches!(meaning, Meaning::Done(_))) {
+        crate::status::on_refusal(printable(reply.text().as_bytes()));
+    }
     let answer = match meaning {
         Meaning::Done(result) => ClientReply::done(Session(0), *sequence, result),
         Meaning::Refused(refusal) => ClientReply::refused(Session(0), *sequence, refusal),

@@ -179,26 +179,28 @@ impl LineChannel {
             });
             return Some(());
         }
-        out.push(
-            match decode_reply(&body, |name| self.replica_named(name)).ok()? {
-                Some(reply) => {
-                    if let ClientReply::Done { sequence, .. } = reply
-                        && !self.feeds.is_empty()
-                        && !body["position"].is_null()
-                    {
-                        self.observations.push(Observation::WritePosition {
-                            request: (client, sequence),
-                            position: body["position"].as_u64()?,
-                        });
-                    }
-                    client_codec::reply(client, &reply)
+        let reply = decode_reply(&body, |name| self.replica_named(name)).ok()?;
+        if !matches!(reply, Some(ClientReply::Done { .. })) {
+            crate::status::on_refusal(&body);
+        }
+        out.push(match reply {
+            Some(reply) => {
+                if let ClientReply::Done { sequence, .. } = reply
+                    && !self.feeds.is_empty()
+                    && !body["position"].is_null()
+                {
+                    self.observations.push(Observation::WritePosition {
+                        request: (client, sequence),
+                        position: body["position"].as_u64()?,
+                    });
                 }
-                None => {
-                    self.observations.push(Observation::IndefiniteReply);
-                    note(&format!("(reply to {client})"), body.to_string().as_bytes())
-                }
-            },
-        );
+                client_codec::reply(client, &reply)
+            }
+            None => {
+                self.observations.push(Observation::IndefiniteReply);
+                note(&format!("(reply to {client})"), body.to_string().as_bytes())
+            }
+        });
         Some(())
     }
 }

@@ -1,11 +1,13 @@
 //! The requests of one boot that Linux would have served, and the emulated kernel has not.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::fmt;
 
 use nix::errno::Errno;
 
 use super::tasks::ProcessId;
+use crate::status;
 
 /// Further gaps are not recorded.
 const GAPS_MAX: usize = 1000;
@@ -44,8 +46,14 @@ pub(crate) struct Gaps(BTreeMap<(ProcessId, Gap), u64>);
 
 impl Gaps {
     pub fn record(&mut self, origin: ProcessId, gap: Gap, now: u64) {
-        if self.0.len() < GAPS_MAX {
-            self.0.entry((origin, gap)).or_insert(now);
+        if self.0.len() < GAPS_MAX
+            && let Entry::Vacant(entry) = self.0.entry((origin, gap))
+        {
+            // Most programs look for many files that they do not need.
+            if let (_, refused @ Gap::Refused(..)) = entry.key() {
+                status::on_gap(refused);
+            }
+            entry.insert(now);
         }
     }
 

@@ -14,6 +14,7 @@ use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::time::clock_getcpuclockid;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
@@ -21,6 +22,7 @@ use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
 use super::{cpu, filter, memory_copy, memory_use, sys, vdso};
+use crate::cpu_costs::Account;
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
 use crate::kernel::platform::{
@@ -28,6 +30,7 @@ use crate::kernel::platform::{
 };
 use crate::kernel::tasks::ThreadId;
 use crate::kernel::text::to_host;
+use crate::status;
 
 /// The value of `cs` in a 64-bit program.
 const LONG_MODE: u64 = 0x33;
@@ -61,6 +64,7 @@ pub(super) struct Tracee {
     injector: Registers,
     spin_limit: Duration,
     vectors: RefCell<VectorAreas>,
+    cpu_time: Account,
 }
 
 impl Tracee {
@@ -106,6 +110,7 @@ impl Tracee {
                 .to_string(),
             auxiliary_vector: tracee.rewrite_auxiliary_vector(registers.rsp, random)?,
         };
+        status::on_program_start(tracee.program());
         if cpu::is_fixed() {
             tracee.inject(Sysno::arch_prctl, [sys::ARCH_SET_CPUID, 0, 0, 0, 0, 0])??;
             sys::fault_on_cpuid();
@@ -125,6 +130,15 @@ impl Tracee {
         Ok(child)
     }
 
+    fn program(&self) -> &str {
+        self.image.executable.rsplit('/').next().unwrap_or_default()
+    }
+
+    fn settle_cpu_time(&self) {
+        self.cpu_time
+            .settle(self.program(), clock_getcpuclockid(self.pid));
+    }
+
     /// Takes over a new child, and waits for its first stop.
     fn adopt(pid: Pid, spin_limit: Duration) -> Result<Self, RunnerError> {
         let tracee = Self {
@@ -134,6 +148,7 @@ impl Tracee {
             injector: Registers::default(),
             spin_limit,
             vectors: RefCell::default(),
+            cpu_time: Account::new(),
         };
         tracee.wait()?;
         Ok(tracee)
@@ -461,6 +476,9 @@ impl AddressSpace for Tracee {
     }
 
     fn run(&self, thread: ThreadId, registers: &mut Registers) -> Result<Trap, RunnerError> {
+        if self.cpu_time.is_outdated() {
+            self.settle_cpu_time();
+        }
         self.load(thread, Some(registers))?;
         // A loop around `cpuid` must not escape the limit on spins.
         for _ in 0..HIDDEN_TRAPS_MAX {
@@ -572,7 +590,11 @@ impl AddressSpace for Tracee {
 
 impl Drop for Tracee {
     fn drop(&mut self) {
-        if !self.is_reaped.get() && kill(self.pid, Signal::SIGKILL).is_ok() {
+        if self.is_reaped.get() {
+            return;
+        }
+        self.settle_cpu_time();
+        if kill(self.pid, Signal::SIGKILL).is_ok() {
             while self.wait().is_ok() {}
         }
     }

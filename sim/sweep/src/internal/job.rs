@@ -1,15 +1,17 @@
 //! Executes one job of a sweep: builds the plan, runs it, and collects the requested artifacts.
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::Subject;
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::internal::Runner;
 use synod_check::internal::details_of;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
+use synod_check::verdict::PORT;
 use synod_core::internal::run::final_verdict::Rerun;
 use synod_core::internal::run::final_verdict::decide_in_detail;
 use synod_core::internal::run::{Recording, RunDetails, RunSpec};
-use synod_reports::fingerprint::fingerprint_of_run;
+use synod_reports::fingerprint::{fingerprint_of_run, untagged};
 use synod_reports::line::ResultLine;
 use synod_reports::page::model::Page;
 use synod_reports::record::{RunRecord, Verdict};
@@ -170,9 +172,14 @@ pub(crate) fn execute_for(
         });
         let mut outcome = decided.outcome;
         if let Some(runner) = runner.as_deref() {
-            review_run(runner, &mut outcome.record, &mut || {
+            let reviewed = review_run(runner, &mut outcome.record, &mut || {
                 drop(source.run_plan(&spec, &mut Default::default()))
-            })?;
+            });
+            // A replay shows the events up to the error, and then reports it.
+            let is_replayed = settings.shows_printed && record != Recording::Nothing;
+            if !is_replayed || runner_error(engine, &outcome.record).is_none() {
+                reviewed?;
+            }
         }
         spec.plan.branches.extend_from_slice(&outcome.branches);
         if outcome.record.verdict.is_failure() {
@@ -271,6 +278,19 @@ pub(crate) fn execute_for(
     };
     let trace = details.trace;
     Ok(DetailedReport { report, trace })
+}
+
+/// Returns the error with which the runner of the server `engine` has given up the run `record`.
+#[must_use]
+pub fn runner_error(engine: Option<&dyn Subject>, record: &RunRecord) -> Option<String> {
+    engine.filter(|it| it.declared_platform().is_unmodifiable)?;
+    let error = (record.message.as_deref()).filter(|_| record.check.as_deref() == Some(PORT))?;
+    Some(format!(
+        "{} seed {}: {}",
+        record.scenario,
+        record.seed,
+        untagged(error)
+    ))
 }
 
 /// Adds to `record` what `runner` knows about the run, which `rerun` repeats.

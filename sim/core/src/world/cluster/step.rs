@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use synod_adapter::DiskError;
 use synod_adapter::assert::collector;
 use synod_adapter::ids::Node;
-use synod_adapter::internal::Observation;
+use synod_adapter::internal::{Activity, Observation};
 use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
 use synod_adapter::time::Span;
@@ -24,6 +24,7 @@ use crate::world::faults::divergence;
 use crate::world::lend;
 use crate::world::lifecycle::pending_crashes::TriggeredCrash;
 use crate::world::machine::CrashTrigger;
+use crate::world::nemesis::RunPhase;
 use crate::world::operator::log::DiskIdentity;
 use crate::world::triggers::{TriggerMatcher, is_write_ack, matching_stores};
 
@@ -134,6 +135,17 @@ impl DynCluster<'_> {
             return;
         };
 
+        if self.config.platform.limits_own_steps
+            && let Some(system) = process.operating_system()
+        {
+            let activity = match self.nemesis.phase {
+                _ if self.ctx.is_audit => Activity::Audit,
+                RunPhase::Startup => Activity::Startup,
+                RunPhase::Faults => Activity::Faults,
+                RunPhase::Healed => Activity::Healed,
+            };
+            system.announce_step(activity, self.ctx.now);
+        }
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
         collector::begin_step();
