@@ -17,11 +17,12 @@ use synod_sweep::internal::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
 use crate::failure_summary::{failure_summary, section};
+use crate::run_selector::flags_for;
 use crate::terminal::{CommandError, own_command, warn};
 
 /// Returns a script that uses the server's admin commands and its lock, if it has any.
-fn further_steps(subject: &dyn Subject) -> Option<String> {
-    let has_three = subject.replicas().contains(&3);
+fn further_steps(subject: &dyn Subject, replicas: u8) -> Option<String> {
+    let has_three = replicas == 3;
     let has_locks = subject.declared_platform().has_locks;
     let changes = [
         "reconfigure = { remove = 'r3' }",
@@ -68,8 +69,26 @@ fn further_steps(subject: &dyn Subject) -> Option<String> {
     (!script.is_empty()).then_some(script)
 }
 
-/// Fails if the engine is a server that does not work even without faults.
-pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
+/// Fails if the engine is a server that does not work even without faults, with the `--only` and the `--set`
+/// of the sweep.
+pub(crate) fn check(invocation: &Invocation, settings: &Settings) -> Result<(), CommandError> {
+    match try_with(invocation, &settings.only, &settings.set) {
+        // A control run with an unsafe setting is meant to fail, and its sweep reports that.
+        Err(error)
+            if !settings.set.is_empty() && try_with(invocation, &settings.only, &[]).is_ok() =>
+        {
+            warn(&format!("only with --set, {}", error.message));
+            Ok(())
+        }
+        result => result,
+    }
+}
+
+fn try_with(
+    invocation: &Invocation,
+    only: &CheckFilter,
+    set: &[String],
+) -> Result<(), CommandError> {
     let server = invocation.engine.and_then(Subject::native_server);
     let file = embedded::files()
         .iter()
@@ -79,13 +98,28 @@ pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
         return Ok(());
     };
     let [(_, server_file), ..] = server.provenance();
-    let observe = |text: &str| {
-        let mut scenario = load::parse(name, text, &[], &names()).map_err(CommandError::harness)?;
+    // A key of the suite's steps or faults has no meaning here.
+    let applies = |set: &&String| load::parse(name, text, &[(*set).clone()], &names()).is_ok();
+    let set = Vec::from_iter(set.iter().filter(applies).cloned());
+    let checks = checks(subject, only);
+    let plan_of = |text: &str| {
+        let mut scenario =
+            load::parse(name, text, &set, &names()).map_err(CommandError::harness)?;
         fit(&mut scenario, subject);
+        Ok::<_, CommandError>(draw(&scenario, 0))
+    };
+    let options = flags_for(&Settings {
+        set: set.clone(),
+        only: only.clone(),
+        ..Settings::default()
+    });
+    let (synod, server_name) = (own_command(), subject.name());
+    let replay = format!("{synod} replay {SERVER_TRIAL} --seed 0{options}");
+    let observe = |text: &str| {
         let (spec, mut failure) = (
             RunSpec {
-                jury: checks(subject),
-                ..RunSpec::new(draw(&scenario, 0))
+                jury: checks.clone(),
+                ..RunSpec::new(plan_of(text)?)
             },
             None,
         );
@@ -101,10 +135,13 @@ pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
             Err(crate::server_file::unusable(server_file.as_ref(), error))
         })
     };
-    let (mut trial, failure) = observe(text)?;
+    let (mut trial, failure) = observe(text).map_err(|error: CommandError| CommandError {
+        message: format!("{}\nShow the run with: {replay} --kind logs", error.message),
+        ..error
+    })?;
     let Some((verdict, failure)) = failure else {
         let mut failure = None;
-        if let Some(steps) = further_steps(subject) {
+        if let Some(steps) = further_steps(subject, plan_of(text)?.cluster.replicas) {
             // Without the consumers, a bug of a watch cannot end this trial early.
             let text = text.split("[[layer]]").next().unwrap_or(text);
             (trial, failure) = observe(&format!("{text}[end]\ntime = '600s'\n{steps}"))?;
@@ -122,17 +159,15 @@ pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
         }
         return Ok(());
     };
-    let (synod, name) = (own_command(), subject.name());
-    let replay = format!("{synod} replay {SERVER_TRIAL} --seed 0");
     let (finding, evidence, causes) = match verdict {
         (Verdict::Safety, false) => (
             "exits",
-            violation(subject, &replay),
+            violation(&checks, &set, &replay),
             "Its command or its configuration is probably wrong, but the server may also have a bug.",
         ),
         (Verdict::Safety, true) => (
             "returns a wrong result",
-            violation(subject, &replay),
+            violation(&checks, &set, &replay),
             "Either the server has a bug, or its server file is wrong: a read must be linearizable, \
              and the patterns must classify each reply correctly.",
         ),
@@ -145,18 +180,18 @@ pub(crate) fn check(invocation: &Invocation) -> Result<(), CommandError> {
     let evidence =
         evidence.unwrap_or_else(|| section("The first requests and replies", &trial.exchanges));
     Err(CommandError::usage(format!(
-        "`{name}` {finding} with one client and no faults: {}\n{evidence}\n{causes}\n\
+        "`{server_name}` {finding} with one client and no faults: {}\n{evidence}\n{causes}\n\
          Show the run with: {replay}\n\
-         Sweep anyway with: {synod} sweep servers/swarm",
+         Sweep anyway with: {synod} sweep servers/swarm{options}",
         untagged(&failure),
     )))
 }
 
-fn checks(subject: &dyn Subject) -> CheckFilter {
+fn checks(subject: &dyn Subject, only: &CheckFilter) -> CheckFilter {
     // Only the final drain shows that consumers get no events.
     let drain = (!subject.declared_platform().feeds.is_empty())
         .then_some(synod_check::checkers::filter::CLOSING_AUDIT);
-    CheckFilter::only(
+    let mut names = Vec::from_iter(
         [
             "linearizability",
             "progress",
@@ -168,14 +203,21 @@ fn checks(subject: &dyn Subject) -> CheckFilter {
         ]
         .into_iter()
         .chain(drain),
-    )
+    );
+    names.retain(|name| only.is_enabled(name));
+    if names.is_empty() {
+        CheckFilter::none()
+    } else {
+        CheckFilter::only(names)
+    }
 }
 
 /// Returns the failure summary of the trial, unless another library replaces its scenario.
-fn violation(subject: &dyn Subject, replay: &str) -> Option<String> {
+fn violation(checks: &CheckFilter, set: &[String], replay: &str) -> Option<String> {
     let settings = Settings {
         scenarios: vec![SERVER_TRIAL.to_owned()],
-        only: checks(subject),
+        only: checks.clone(),
+        set: set.to_vec(),
         ..Settings::default()
     };
     let job = Job {

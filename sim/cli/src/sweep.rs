@@ -248,7 +248,7 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
     let scenarios = load_and_warn(&settings)?;
     if settings.scenarios.is_empty() && settings.subject.is_none() {
-        crate::server_trial::check(invocation)?;
+        crate::server_trial::check(invocation, &settings)?;
     }
     let seeds = match arguments.seeds {
         Some(given) => given.resolve(entropy()),
