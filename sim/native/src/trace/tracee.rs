@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
+use std::ops::ControlFlow;
 use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -41,6 +42,8 @@ const RESUME_FLAG: u64 = 1 << 16;
 const TRAP_FLAG: u64 = 1 << 8;
 /// The CPU time between two looks at a running process.
 const TICK: Duration = Duration::from_millis(10);
+/// From this tick on, the runner looks for a loop that it does not know. That takes tens of milliseconds.
+const PLAIN_WAIT_TICKS: u32 = 16;
 const HIDDEN_TRAPS_MAX: usize = 1_000_000;
 const CPUID: [u8; 2] = [0x0f, 0xa2];
 const AT_MINSIGSTKSZ: u64 = 51;
@@ -336,7 +339,28 @@ impl Tracee {
                 seconds: self.spin_limit.as_secs(),
                 address: registers.rip,
             }),
-            trap => Ok(trap),
+            None if ticks >= PLAIN_WAIT_TICKS => self.preempt_plain_wait(),
+            trap => {
+                if is_overdue {
+                    status::on_slow_spin(TICK * ticks);
+                }
+                Ok(trap)
+            }
+        }
+    }
+
+    fn preempt_plain_wait(&self) -> Result<Option<Trap>, RunnerError> {
+        let vectors = || {
+            let mut state = Vec::new();
+            sys::read_vector_state(self.pid, &mut state).map(|()| state)
+        };
+        let before = vectors()?;
+        match spin::is_plain_wait(self.registers()?, || self.step())? {
+            ControlFlow::Break(trap) => Ok(Some(trap)),
+            ControlFlow::Continue(true) if vectors()? == before => {
+                spin::try_preempt(self.registers()?, true, || self.step())
+            }
+            ControlFlow::Continue(_) => Ok(None),
         }
     }
 
