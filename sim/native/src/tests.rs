@@ -84,7 +84,7 @@ fn boot(disk: &mut LinuxDisk, seed: u64, program: &Program) -> (Ending, String) 
             .collect(),
         folder: DATA.into(),
         seed,
-        spin_limit: Duration::from_secs(1),
+        spin_limit: Duration::from_secs(10),
         time_limit: None,
     };
     let (mut output, mut errors) = (Vec::new(), Vec::new());
@@ -195,6 +195,13 @@ fn work_takes_little_simulated_time_but_polling_lets_it_pass() {
 fn a_spin_is_preempted_at_the_same_point_in_every_run() {
     let mut run = || assert_eq!(emulated_results(&program("spin")), ["released"]);
     assert_eq!(transcript::first_difference(&mut run), None);
+    // The loop has no counter, so it was recognised before the limit.
+    assert_eq!(crate::cpu_costs::take().spinning, Duration::ZERO);
+}
+
+#[test]
+fn a_loop_with_a_hidden_counter_is_not_preempted() {
+    assert_eq!(emulated_results(&program("count")), ["0"]);
 }
 
 #[test]

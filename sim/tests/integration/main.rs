@@ -33,6 +33,7 @@ mod script_steps;
 mod server_copies;
 mod server_files;
 mod server_operator;
+mod server_recovery;
 mod server_search;
 mod servers;
 mod stdout_errors;

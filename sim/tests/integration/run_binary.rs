@@ -82,6 +82,11 @@ done"#
 /// Starts `synod` with its output in the files `stdout` and `stderr`, and sends it SIGINT as soon as
 /// the file `ready` has content. Panics unless it then exits within 8 seconds.
 pub fn interrupt(folder: &Path, words: &[&str], ready: &str) -> CommandOutput {
+    interrupt_at(folder, words, ready, "")
+}
+
+/// As [`interrupt`], but waits until the file has `text`.
+pub fn interrupt_at(folder: &Path, words: &[&str], ready: &str, text: &str) -> CommandOutput {
     let file = |name| std::fs::File::create(folder.join(name)).expect("the folder is writable");
     let read = |name| std::fs::read_to_string(folder.join(name)).unwrap_or_default();
     let mut child = Command::new(env!("CARGO_BIN_EXE_synod"))
@@ -91,7 +96,9 @@ pub fn interrupt(folder: &Path, words: &[&str], ready: &str) -> CommandOutput {
         .stderr(file("stderr"))
         .spawn()
         .expect("synod starts");
-    let was_ready = wait_for(60, || !read(ready).is_empty());
+    let was_ready = wait_for(60, || {
+        Some(read(ready)).is_some_and(|it| !it.is_empty() && it.contains(text))
+    });
     let signal = Command::new("sh")
         .args(["-c", &format!("kill -INT {}", child.id())])
         .status();

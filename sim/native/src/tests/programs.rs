@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -33,6 +33,7 @@ fn main() {
             is_x86_feature_detected!("rdseed")
         ),
         ("spin", _) => spin(),
+        ("count", _) => count(),
         ("race", _) => race(),
         ("durability", _) => durability(),
         ("port", port) => {
@@ -110,6 +111,19 @@ fn spin() {
         std::hint::spin_loop();
     }
     println!("> released");
+}
+
+/// Computes for a few tenths of a second, in loops whose general registers repeat.
+fn count() {
+    static COUNTER: AtomicU32 = AtomicU32::new(40_000_000);
+    let start = Instant::now();
+    while COUNTER.fetch_sub(1, Ordering::SeqCst) != 1 {}
+    let mut sum = 0.0_f64;
+    while std::hint::black_box(sum) < 1e8 {
+        sum += 1.0;
+    }
+    // A preemption would have taken a millisecond.
+    println!("> {}", start.elapsed().as_millis());
 }
 
 fn race() {
