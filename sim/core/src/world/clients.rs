@@ -48,6 +48,9 @@ use super::scheduled_event::ScheduledEvent;
 /// The number of sessions in which an audit sends all its reads at once.
 const UNPACED_SESSIONS_MAX: u64 = 8;
 
+/// The work of some servers grows with the square of their open requests.
+const SERVER_AUDIT_WINDOW: usize = checks::READS_PER_PERIOD;
+
 /// How a client picks the replica for a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum RetryOrder {
@@ -64,6 +67,8 @@ pub(super) struct Clients {
     repeats_writes: bool,
     /// The number of sessions that the engine promises to keep open, if it makes that promise.
     kept: Option<u32>,
+    /// The number of an audit's reads that are open at a time, for each target. `None` means all.
+    audit_window: Option<usize>,
     /// The number of registration messages so far: an upper bound on the sessions opened.
     asked_for: u32,
     workload: Workload,
@@ -119,6 +124,10 @@ impl Clients {
             dialect: config.subject.dialect(),
             repeats_writes: config.subject.deduplicates(),
             kept: (config.subject.keeps_sessions() && !has_small_sessions).then_some(session_limit),
+            audit_window: config
+                .platform
+                .is_boot_costly
+                .then_some(SERVER_AUDIT_WINDOW),
             asked_for: 0,
             workload: config.plan.workload.clone(),
             each: (0..count).map(client).collect(),
@@ -332,9 +341,18 @@ impl Clients {
         self.continue_burst(ctx, client);
         self.open_session(ctx, network, client);
         if self.each[usize::from(client)].open().is_some() {
+            self.pace_audit_reads(client);
             self.send_due_requests(ctx, network, client);
+            // A read can end at its first attempt.
+            self.pace_audit_reads(client);
         }
         self.rearm(ctx, client);
+    }
+
+    fn pace_audit_reads(&mut self, client: u16) {
+        if let Some(window) = self.audit_window {
+            self.each[usize::from(client)].pace_audit_reads(window);
+        }
     }
 
     /// Sets a timer for the next action of `client`, unless an earlier timer is pending.

@@ -67,6 +67,7 @@ impl Clients {
         let mut index = 0;
         while let Some(request) = self.each[usize::from(client)].requests.get(index) {
             if request.next_try <= ctx.now
+                && !request.is_queued
                 && let Some(outcome) = self.attempt(ctx, network, client, index)
             {
                 self.end_at(ctx, client, index, outcome);

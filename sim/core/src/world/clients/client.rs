@@ -8,6 +8,8 @@
 //! unknown outcome. A late or repeated reply does not change the client's behaviour, but it is
 //! passed to the checkers.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::Session;
 use synod_adapter::reads::ReadMode;
@@ -114,6 +116,8 @@ pub(crate) struct Request {
     pub next: Option<Node>,
     /// Whether the latest refusal was a redirect.
     pub followed: bool,
+    /// Whether the request waits for earlier reads of its audit to end.
+    pub is_queued: bool,
     pub next_try: Instant,
     pub give_up_at: Instant,
     /// Whether the first attempt goes to two replicas at once.
@@ -157,6 +161,7 @@ impl Request {
             refused: false,
             next: None,
             followed: false,
+            is_queued: false,
             next_try: now,
             give_up_at: now + spec.patience,
             duplicate: false,
@@ -318,6 +323,17 @@ impl ClientState {
         }
     }
 
+    /// Queues all but the first `window` reads of an audit for each target.
+    pub fn pace_audit_reads(&mut self, window: usize) {
+        let mut earlier = BTreeMap::<Option<Node>, usize>::new();
+        let requests = self.requests.iter_mut();
+        for read in requests.filter(|it| it.purpose == Purpose::Audit) {
+            let count = earlier.entry(read.only_to).or_default();
+            read.is_queued = *count >= window;
+            *count += 1;
+        }
+    }
+
     /// Returns the time of the client's next action. Lanes count only if `workload_continues`.
     pub fn due(&self, workload_continues: bool) -> Option<Instant> {
         let has_session = self.open().is_some();
@@ -326,7 +342,7 @@ impl ClientState {
             _ => None,
         };
         let requests = self.requests.iter().map(|request| {
-            if has_session {
+            if has_session && !request.is_queued {
                 request.next_try.min(request.give_up_at)
             } else {
                 request.give_up_at
