@@ -205,6 +205,14 @@ fn a_loop_with_a_hidden_counter_is_not_preempted() {
 }
 
 #[test]
+fn a_tick_of_the_clock_can_fall_between_any_two_calls() {
+    // MySQL waits at its start for a new millisecond between the two calls of a pair. Call 96 is `gettimeofday`.
+    let script = r#"perl -le 'sub ms { syscall(96, $t = "0" x 16, 0); int((unpack "qq", $t)[1] / 1000) }
+        for $calls (30_000, 1) { ms() for 1..$calls; print "> ", (grep { ms() != ms() } 1..2000) > 3 }'"#;
+    assert_eq!(emulated_results(&shell(script)), ["1", "1"]);
+}
+
+#[test]
 fn a_directory_is_not_sorted() {
     let mut names = emulated_results(&shell("touch a b c d e f; ls -U | sed 's/^/> /'"));
     assert!(!names.is_sorted());

@@ -29,7 +29,8 @@ const BUSY_CALLS: u64 = 400_000;
 /// further call takes [`SPINNING_CALL_TIME`], so that simulated time passes at a bounded cost.
 const SPINNING_CALLS: u64 = 5_000_000;
 const SPINNING_POLLS: u64 = 20_000;
-const SPINNING_CALL_TIME: u64 = 100 * MICROSECOND;
+/// This divides no tick of a clock. Otherwise a loop of calls would meet every tick at the same call.
+const SPINNING_CALL_TIME: u64 = 97 * MICROSECOND;
 /// The time of a loop that reads the clock until the vDSO makes a system call.
 const CLOCK_LOOP_TIME: u64 = 500 * MICROSECOND;
 /// A preempted thread pauses for 1 ms, and each further time for twice as long, up to this.
