@@ -355,6 +355,9 @@ pub(crate) struct ClientRules {
     pub retry: Option<Pattern>,
     /// Replies that are known to leave the outcome open, and that a sweep need not list.
     pub unknown: Option<Pattern>,
+    /// Replies which say that the stream, bucket or table itself does not exist. If they end a run or an audit
+    /// after an acknowledged write, it has lost data and not merely stalled.
+    pub missing: Option<Pattern>,
     /// A linearizable read of `{key}`.
     pub get: Option<OperationRules>,
     /// With `resp` and `http`, a read of the replica's own value of `{key}`, which may be stale. After the heal,

@@ -8,24 +8,28 @@ import threading
 from collections.abc import Coroutine, Iterator
 
 import nats
-from client_lines import RETRY, Body, Perform, error, serve
+from client_lines import RETRY, UNKNOWN, Body, Perform, error, missing, serve
 from nats.aio.msg import Msg
 from nats.js import JetStreamContext
 from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
-from nats.js.errors import NotFoundError
+from nats.js.errors import NoStreamResponseError, NotFoundError
 
 STREAM = "synod"
 BATCH = 32
+MISSING = "stream not found"
+is_creating = threading.Event()
 
 
 async def open_stream() -> JetStreamContext:
     connection = await nats.connect("127.0.0.1", max_reconnect_attempts=-1)
     jetstream = connection.jetstream(timeout=2)
     while True:
+        is_creating.clear()
         try:
             try:
                 await jetstream.stream_info(STREAM)
             except NotFoundError:
+                is_creating.set()
                 await jetstream.add_stream(name=STREAM, num_replicas=int(sys.argv[1]))
             return jetstream
         except nats.errors.Error as cause:
@@ -35,8 +39,15 @@ async def open_stream() -> JetStreamContext:
 
 async def produce(request: Body) -> Body:
     if not opening.done():
-        return error(RETRY)
-    await opening.result().publish(STREAM, request["value"].encode())
+        return missing(RETRY, MISSING) if is_creating.is_set() else error(RETRY)
+    try:
+        await opening.result().publish(STREAM, request["value"].encode())
+    except NoStreamResponseError:
+        try:
+            await opening.result().stream_info(STREAM)
+        except NotFoundError:
+            return missing(UNKNOWN, MISSING)
+        raise
     return {}
 
 

@@ -5,12 +5,13 @@ import sys
 import threading
 
 import nats
-from client_lines import MISMATCH, RETRY, Body, error, serve
+from client_lines import MISMATCH, RETRY, UNKNOWN, Body, error, missing, serve
 from nats.js.api import KeyValueConfig
 from nats.js.errors import (
     BucketNotFoundError,
     KeyNotFoundError,
     KeyWrongLastSequenceError,
+    NoStreamResponseError,
     NotFoundError,
 )
 from nats.js.kv import KeyValue
@@ -18,16 +19,20 @@ from nats.js.kv import KeyValue
 # Without direct gets, the stream's leader serves every read.
 CONFIG = KeyValueConfig(bucket="synod", replicas=int(sys.argv[1]), direct=False)
 NO_MESSAGE_FOUND = 10037
+MISSING = "bucket not found"
+is_creating = threading.Event()
 
 
 async def open_bucket() -> KeyValue:
     connection = await nats.connect("127.0.0.1", max_reconnect_attempts=-1)
     jetstream = connection.jetstream(timeout=2)
     while True:
+        is_creating.clear()
         try:
             try:
                 return await jetstream.key_value(CONFIG.bucket)
             except BucketNotFoundError:
+                is_creating.set()
                 return await jetstream.create_key_value(CONFIG)
         except nats.errors.Error as cause:
             print("cannot open the bucket:", cause, file=sys.stderr)
@@ -49,8 +54,19 @@ async def read(bucket: KeyValue, key: str) -> tuple[str | None, int | None]:
 
 async def perform(request: Body) -> Body:
     if not opening.done():
-        return error(RETRY)
-    bucket, key = opening.result(), request["key"]
+        return missing(RETRY, MISSING) if is_creating.is_set() else error(RETRY)
+    try:
+        return await perform_on(opening.result(), request)
+    except (KeyNotFoundError, NoStreamResponseError):
+        try:
+            await opening.result().status()
+        except NotFoundError:
+            return missing(RETRY if request["type"] == "read" else UNKNOWN, MISSING)
+        raise
+
+
+async def perform_on(bucket: KeyValue, request: Body) -> Body:
+    key = request["key"]
     if request["type"] == "write":
         await bucket.put(key, request["value"].encode())
         return {}

@@ -19,9 +19,10 @@ const ONLY_R1: &str = r#"$ARGV[0] eq "r1""#;
 
 fn server(serves: &str, keys: &str, scenario: &str) -> TempDir {
     let folder = folder();
+    let (keys, missing) = keys.split_once("client.").unwrap_or((keys, ""));
     let file = format!(
         "format = 1\nname = 'demo'\ncommand = 'sh {{folder}}/run.sh {{name}}'\nreplicas = [3, 3]\n{keys}\n\
-         [client]\nprotocol = 'resp'\nport = 80\nretry = 'DOWN'\nget = {{ request = 'GET {{key}}', absent = 'OK' }}\n\
+         [client]\nprotocol = 'resp'\nport = 80\nretry = 'DOWN'\n{missing}\nget = {{ request = 'GET {{key}}', absent = 'OK' }}\n\
          put.request = 'SET {{key}} {{value}}'"
     );
     let script = SERVER.replace("(SERVES) ?", &format!("scalar({serves}) ?"));
@@ -147,6 +148,26 @@ fn only_a_named_assertion_is_excused_and_only_by_a_disk_fault() {
             &replay(&server(serves, &keys, scenario), "--only always", status),
             &[part],
         );
+    }
+}
+
+#[test]
+fn a_store_that_stays_missing_after_a_write_is_lost_data() {
+    let keys = "tolerates = ['kill', 'power-loss']\nready = 'touch /tmp/formed'";
+    let declared = format!("{keys}\nclient.missing = 'DOWN'");
+    let outage = "step = [{ at = '500ms', hold = '10ms', kill = 'all' }]";
+    let (writes, reads) = ("put", "get");
+    for (keys, mix, outage, check, is_lost) in [
+        (&*declared, writes, outage, "progress", true),
+        (&*declared, writes, "", "last-quorum-audit", true),
+        (&*declared, reads, outage, "progress", false),
+        (keys, writes, outage, "progress", false),
+    ] {
+        let scenario = format!("workload = {{ operations = 4, mix = {{ {mix} = 1 }} }}\n{outage}");
+        let folder = server(r#"-e "/tmp/formed""#, keys, &scenario);
+        let log = replay(&folder, &format!("--only {check}"), 1);
+        assert_eq!(log.contains("all data is lost"), is_lost, "{log}");
+        assert_eq!(log.contains("liveness"), !is_lost, "{log}");
     }
 }
 

@@ -33,6 +33,8 @@ pub enum Observation {
     RunnerNote(usize),
     /// A client's request was answered with an error that leaves its outcome open.
     IndefiniteReply,
+    /// This reply says that the stream, bucket or table of the clients does not exist.
+    StoreMissing(String),
     /// The engine has an assertion of this kind and name, which it may never evaluate.
     AssertionDeclared(Kind, &'static str),
     /// The engine has evaluated such an assertion. A false condition has its details.

@@ -100,6 +100,8 @@ pub(super) struct Clients {
     pub invoked: u64,
     /// The number of operations that were acknowledged.
     pub acknowledged: u64,
+    /// Whether a replica has sent the acknowledgement of a write.
+    pub has_written: bool,
     /// The counts of the workload's operations, indexed by `Action::kind`.
     by_kind: [Operations; Action::KINDS.len()],
     /// The number of history processes that were allocated.
@@ -151,6 +153,7 @@ impl Clients {
             begun: 0,
             invoked: 0,
             acknowledged: 0,
+            has_written: false,
             by_kind: Default::default(),
             processes: 0,
             reread: 0,
@@ -172,6 +175,7 @@ impl Clients {
             client.invoked.clone_from(&earlier.invoked);
         }
         self.processes = original.processes;
+        self.has_written = original.has_written;
         self.asked_for = original.asked_for;
         self.own.clone_from(&original.own);
         self.producers.clone_from(&original.producers);

@@ -305,6 +305,19 @@ impl<O: Observer> World<O> {
         &self.sim.cluster.trackers.observations
     }
 
+    /// Returns a reply that the clients' store does not exist, if it has held writes, and each of `nodes` has said
+    /// so within the last `period` and served nothing since.
+    pub(crate) fn lost_store(&self, nodes: &[Node], period: Span) -> Option<&str> {
+        let cluster = &self.sim.cluster;
+        let replies = nodes.iter().map(|node| {
+            let (time, reply) = self.observations().store_missing.get(node)?;
+            let is_current = *time + period >= cluster.ctx.now
+                && !cluster.trackers.answers.has_served_since(*node, *time);
+            (is_current && cluster.clients.has_written).then_some(reply.as_str())
+        });
+        replies.collect::<Option<Vec<_>>>()?.pop()
+    }
+
     pub(crate) const fn stalls(&self) -> &StallTracker {
         &self.sim.cluster.trackers.stalls
     }

@@ -387,7 +387,15 @@ fn answer(
         seen.push(Observation::WritePosition { request, position });
     }
     if let Some(reply) = reply.filter(|_| !matches!(meaning, Meaning::Done(_))) {
-        crate::status::on_refusal(printable(reply.text().as_bytes()));
+        let text = reply.text();
+        if rules
+            .missing
+            .as_ref()
+            .is_some_and(|it| it.0.is_match(&text))
+        {
+            seen.push(observations::store_missing(&text));
+        }
+        crate::status::on_refusal(printable(text.as_bytes()));
     }
     let answer = match meaning {
         Meaning::Done(result) => ClientReply::done(Session(0), *sequence, result),

@@ -168,6 +168,10 @@ impl LineChannel {
         }
         self.observations.push(observations::exchange("< ", line));
         let client = Client(index_after('c', destination)?);
+        if body["type"] == "error" && body["missing"] == true {
+            let text = body["text"].as_str().unwrap_or("an error with `missing`");
+            self.observations.push(observations::store_missing(text));
+        }
         if self.feeds.is_consumer(client) {
             let text = body.to_string();
             if serde_json::from_value::<ConsumerReply>(body).ok()?.kind == "error" {

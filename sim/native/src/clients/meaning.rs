@@ -110,6 +110,7 @@ pub(super) fn of(
     match action {
         _ if matches(rules.unknown.as_ref(), false) => Meaning::Unknown,
         _ if matches(rules.retry.as_ref(), false) => Meaning::Refused(Refusal::Retry(None)),
+        _ if matches(rules.missing.as_ref(), false) => Meaning::Unknown,
         Action::Get if matches(operation.absent.as_deref(), text == "nil") => {
             Meaning::Done(Return::Value(None))
         }

@@ -17,3 +17,11 @@ pub(super) fn exchange(label: &str, bytes: &[u8]) -> Observation {
     let start = bytes[..bytes.len().min(EXCHANGE_BYTES)].escape_ascii();
     Observation::Exchange(format!("{label}{start}").replace("\\\"", "\""))
 }
+
+/// Reports a `reply` which says that the clients' store does not exist.
+pub(super) fn store_missing(reply: &str) -> Observation {
+    Observation::StoreMissing(format!(
+        "{:.SHOWN_CHARACTERS$}",
+        printable(reply.as_bytes())
+    ))
+}

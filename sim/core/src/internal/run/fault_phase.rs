@@ -16,6 +16,7 @@ use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
+use super::server_notes::StallAfter;
 use super::state::{Run, StepResult, check_fork, found_in_fork};
 use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
@@ -369,8 +370,8 @@ impl<J: TestOracle> Run<J> {
                 };
                 let reason =
                     quorum_stalled(cause, members, requests, format!("{within:#}"), symptoms);
-                let note = fork.full_disks().or_else(|| self.note_on_outage(quorum));
-                Err(failure(Verdict::Liveness, reason).with_note(note))
+                let stall = failure(Verdict::Liveness, reason).with_note(fork.full_disks());
+                Err(self.explain_stall(stall, fork, quorum, StallAfter::Outage))
             }
             _ => Ok(()),
         }

@@ -8,6 +8,7 @@ use synod_check::reason::FailureReason;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
+use super::server_notes::StallAfter;
 use super::state::{ObservedWorld, Run, StepResult, found_in_fork};
 use crate::world::quorum_audit::format_nodes;
 use crate::world::recovery_audit::RecoveryStall;
@@ -42,12 +43,9 @@ impl<J: TestOracle> Run<J> {
                 let note = self
                     .world
                     .full_disks()
-                    .map(|full| format!("{full} until the fork"))
-                    .or_else(|| self.note_on_partial_heal(core));
-                Err(
-                    RunFailure::new(Verdict::Liveness, ProgressChecker::NAME, reason)
-                        .with_note(note),
-                )
+                    .map(|full| format!("{full} until the fork"));
+                let stall = RunFailure::new(Verdict::Liveness, ProgressChecker::NAME, reason);
+                Err(self.explain_stall(stall.with_note(note), &fork, core, StallAfter::Heal))
             }
             (None, None) => self
                 .check_recovered(&mut fork)

@@ -1,35 +1,69 @@
-//! Notes that name the keys with which a server file can declare a failure as the server's known behaviour.
+//! Explains the failures of a server by its replies, and by the keys with which its file can declare them as known.
 
 use synod_adapter::ids::Node;
-use synod_check::verdict::TestOracle;
+use synod_adapter::time::Span;
+use synod_check::reason::FailureReason;
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::{RunFailure, TestOracle};
+use synod_reports::record::Verdict;
 
 use super::state::Run;
 use crate::world::quorum_audit::format_nodes;
+use crate::world::world::World;
+
+const LOST_STORE: &str = "all data is lost: the cluster has acknowledged writes, but keeps replying that their store does not exist";
+
+/// What has preceded a stall.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StallAfter {
+    Heal,
+    /// A power loss on all replicas.
+    Outage,
+}
 
 impl<J: TestOracle> Run<J> {
-    /// Returns the note for a stall in which only `healed` could serve.
-    pub(super) fn note_on_partial_heal(&self, healed: &[Node]) -> Option<String> {
-        let is_partial = (1..usize::from(self.plan.cluster.replicas)).contains(&healed.len());
-        (is_partial && self.world.platform().lists_tolerated_faults).then(|| {
-            format!(
+    /// Adds a note to a `stall` of the `healed` replicas of `world`, or turns it into the loss of data that it shows.
+    pub(super) fn explain_stall(
+        &self,
+        stall: RunFailure,
+        world: &World<impl Observer>,
+        healed: &[Node],
+        after: StallAfter,
+    ) -> RunFailure {
+        let platform = world.platform();
+        let period = Span(self.plan.heal.progress_within.0 / 2);
+        if let Some(reply) = world.lost_store(healed, period) {
+            let circumstances = match after {
+                StallAfter::Heal => "after the heal",
+                StallAfter::Outage => "after a power loss on all replicas",
+            };
+            return RunFailure::new(
+                Verdict::Safety,
+                stall.check,
+                FailureReason::text(LOST_STORE),
+            )
+            .with_note(Some(format!("{circumstances}: {reply}")));
+        }
+        // An exit explains the stall better than any key.
+        if !platform.lists_tolerated_faults
+            || self.plan.cluster.replicas < 2
+            || world.unexplained_halt().is_some()
+        {
+            return stall;
+        }
+        let note = if (1..usize::from(self.plan.cluster.replicas)).contains(&healed.len()) {
+            Some(format!(
                 "the heal left only {}; if the server needs other replicas or an operator, set `needs` or \
                  `operator.recover` in its file",
                 format_nodes(healed)
-            )
-        })
-    }
-
-    /// Returns the note for a stall of `quorum` after all replicas have lost power.
-    pub(super) fn note_on_outage(&self, quorum: &[Node]) -> Option<String> {
-        let platform = self.world.platform();
-        let may_need_operator =
-            platform.lists_tolerated_faults && !platform.has_recovery_command && quorum.len() > 1;
-        self.note_on_partial_heal(quorum).or_else(|| {
-            may_need_operator.then(|| {
+            ))
+        } else {
+            (after == StallAfter::Outage && !platform.has_recovery_command).then(|| {
                 "if the server needs an operator after an outage, set `operator.recover` in its file"
                     .to_owned()
             })
-        })
+        };
+        stall.with_note(note)
     }
 
     /// Returns the note for a violated assertion of `node`.

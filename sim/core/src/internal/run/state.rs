@@ -32,6 +32,7 @@ use synod_scenario::internal::plan::{Plan, run_length};
 
 use super::idle_catch_up::IdlePeriod;
 use super::milestones::MilestoneCounts;
+use super::server_notes::StallAfter;
 use crate::world::livelock::{Livelock, MAX_EVENTS_PER_INSTANT};
 use crate::world::world::{UnexplainedHalt, World};
 
@@ -373,7 +374,7 @@ impl<J: TestOracle> Run<J> {
             failure = failure.with_note(self.world.full_disks());
         }
         if failure.class == Verdict::Liveness {
-            failure = failure.with_note(self.note_on_partial_heal(&self.healed));
+            failure = self.explain_stall(failure, &self.world, &self.healed, StallAfter::Heal);
         } else if failure.check == ALWAYS {
             let node = self.world.observations().last_violator;
             failure = failure.with_note(node.and_then(|node| self.note_on_assertion(node)));

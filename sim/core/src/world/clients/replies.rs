@@ -4,7 +4,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientReply, Refusal, Session};
 use synod_adapter::time::Span;
 use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
-use synod_linearizability::history::operation::Return;
+use synod_linearizability::history::operation::{Action, Return};
 use synod_port::files::Bytes;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
@@ -87,6 +87,7 @@ impl Clients {
         else {
             return (Acknowledgement::Ineligible, None);
         };
+        self.has_written |= request.call.action != Action::Get && result == Return::Done;
         request.sent = Some(Outcome::Ok { result, place });
         self.producers.on_acknowledged(&request.call);
         if request.purpose == Purpose::Audit {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use synod_adapter::Node;
 use synod_adapter::assert::collector;
 use synod_adapter::internal::{AssertionKind, Observation};
+use synod_adapter::time::Instant;
 use synod_reports::internal::Family;
 
 use super::Trackers;
@@ -23,6 +24,8 @@ pub(crate) struct ObservationTracker {
     pub local_state: BTreeMap<String, BTreeMap<Node, String>>,
     /// The replica that has last violated an assertion.
     pub last_violator: Option<Node>,
+    /// The time and the text of each replica's last reply that the clients' store does not exist.
+    pub store_missing: BTreeMap<Node, (Instant, String)>,
     /// The indexes of the current step's notes that are no lines of the engine's log, in order.
     pub runner_notes: Vec<usize>,
 }
@@ -38,6 +41,9 @@ impl Trackers {
             Observation::DroppedInput(input) => seen.mark(Family::DroppedInput, input),
             Observation::RunnerNote(index) => seen.runner_notes.push(index),
             Observation::IndefiniteReply => self.answers.on_reply(node, ctx.now),
+            Observation::StoreMissing(reply) => {
+                _ = seen.store_missing.insert(node, (ctx.now, reply))
+            }
             Observation::AssertionDeclared(kind, name) => self.sometimes.declare(kind, name),
             Observation::AssertionEvaluated(kind, name, result) => {
                 if kind != AssertionKind::Sometimes && result.is_err() {

@@ -41,6 +41,7 @@ impl Validator<'_> {
             ("lock", client.lock.is_some(), !uses_lines),
             ("retry", client.retry.is_some(), !uses_lines),
             ("unknown", client.unknown.is_some(), !uses_lines),
+            ("missing", client.missing.is_some(), !uses_lines),
             (
                 "headers",
                 !client.headers.is_empty(),
