@@ -77,7 +77,8 @@ pub(crate) fn check(invocation: &Invocation, settings: &Settings) -> Result<(), 
         Err(error)
             if !settings.set.is_empty() && try_with(invocation, &settings.only, &[]).is_ok() =>
         {
-            warn(&format!("only with --set, {}", error.message));
+            let finding = error.message.lines().next().unwrap_or_default();
+            warn(&format!("only with --set, {finding}"));
             Ok(())
         }
         result => result,
@@ -125,6 +126,9 @@ fn try_with(
         );
         let trial = server.observe_trial(&mut || {
             let record = run(&spec).record;
+            if record.message.is_none() && record.operations.values().all(|it| it.answered == 0) {
+                warn("no operation of the trial has succeeded, so the checks may have nothing to judge");
+            }
             let is_wrong_result = record.verdict == Verdict::Safety
                 && record.check.as_deref() != Some(UNEXPLAINED_HALT);
             failure = record

@@ -17,7 +17,7 @@ pub(crate) enum RunnerError {
         "a thread ran for {seconds} s without a system call, at address {address:#x}; a long computation \
          needs a higher --step-timeout, and a spin loop that counts its rounds must call `sched_yield`"
     )]
-    Spin { seconds: u64, address: u64 },
+    Spin { seconds: f64, address: u64 },
     #[error(
         "a thread spins at address {0:#x} without a system call, and no other thread ends its loop"
     )]

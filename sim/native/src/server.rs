@@ -222,6 +222,7 @@ impl Server {
             initial_files: Mutex::default(),
             warnings: server_file::ignored_values(text)
                 .into_iter()
+                .chain(server_file::unused_disk_faults(file, text))
                 .map(|it| warning(Source::new(&shown, text), it).to_string())
                 .collect(),
             argument: OnceLock::new(),

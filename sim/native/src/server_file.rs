@@ -27,7 +27,7 @@ pub(crate) use self::consumers::ConsumerRules;
 use self::consumers::FeedGuarantees;
 use self::needs::Need;
 use self::operator::OperatorCommands;
-pub(crate) use self::validate::{ignored_values, parse};
+pub(crate) use self::validate::{ignored_values, parse, unused_disk_faults};
 
 /// A value with its place in the file.
 #[derive(Deserialize)]

@@ -186,7 +186,7 @@ impl Recipe {
         let mut tree = run_all(
             server.file,
             new_kernel(server, &first, layout::new_tree(), [0; 32])?,
-            &self.init,
+            ("init", &self.init),
             seen,
         )?;
         for [path, text] in &self.files {
@@ -197,7 +197,7 @@ impl Recipe {
         run_all(
             server.file,
             new_kernel(server, replica, tree, entropy)?,
-            &self.setup,
+            ("setup", &self.setup),
             seen,
         )
     }
@@ -206,7 +206,7 @@ impl Recipe {
 fn run_all(
     file: &ServerFile,
     mut kernel: Kernel,
-    programs: &[Program],
+    (key, programs): (&str, &[Program]),
     seen: &mut Vec<Observation>,
 ) -> Result<Tree, RunnerError> {
     let seconds = WAITING_SECONDS_MAX * u64::from(file.timeout_multiplier());
@@ -220,6 +220,7 @@ fn run_all(
                 "did not end within {seconds} simulated seconds; no server runs during the setup, unlike in `bootstrap`"
             ),
         };
+        let outcome = format!("of `{key}` {outcome}");
         return Err(failure(&kernel, (program, process), outcome, log));
     }
     Ok(kernel.fs.into_tree()?)

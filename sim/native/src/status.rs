@@ -73,7 +73,7 @@ struct Status {
 impl Display for Status {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let phase = match self.activity {
-            Activity::Setup => "its setup",
+            Activity::Setup => "its `init` or its `setup`",
             Activity::Startup => "the startup of its cluster",
             Activity::Faults => "its fault phase",
             Activity::Healed => "its healed phase",

@@ -104,13 +104,26 @@ fn the_operator_ends_an_outage_after_the_heal_and_in_an_audit() {
     let with_operator = format!("{keys}\noperator.recover = 'touch /tmp/formed'");
     let serves = r#"-e "/tmp/formed""#;
     let outage = "step = [{ at = '500ms', hold = '10ms', kill = 'all' }]";
-    replay(&server(serves, keys, outage), "--only progress", 1);
     let log = replay(
         &server(serves, &with_operator, outage),
         "--only progress",
         0,
     );
     assert_eq!(log.matches("runs `recover`").count(), 1, "{log}");
+    for (command, note) in [
+        ("", "set `operator.recover`"),
+        (
+            "operator.recover = 'ls /typo'",
+            "`operator.recover` exited with status 2: ",
+        ),
+        (
+            "operator.recover = 'sleep 999'",
+            "`operator.recover` is still running",
+        ),
+    ] {
+        let folder = server(serves, &format!("{keys}\n{command}"), outage);
+        assert_has(&replay(&folder, "--only progress", 1), &[note]);
+    }
 
     let reads = "workload = { clients = 1, operations = 2, mix = { get = 1 } }";
     let stall = replay(&server(serves, keys, reads), "--only last-quorum-audit", 1);
@@ -189,6 +202,18 @@ fn an_audit_keeps_few_reads_open_at_a_server() {
 }
 
 #[test]
+fn a_disk_fault_that_cannot_happen_gets_a_warning() {
+    for (keys, has_warning) in [
+        ("tolerates = ['kill', 'bit-rot']", false),
+        ("tolerates = ['kill', 'bit-rot']\nneeds = ['all']", true),
+        ("tolerates = ['kill']\ndisk-fault-assertions = ['a']", true),
+    ] {
+        let output = replay(&server("1", keys, ""), "--only progress", 0);
+        assert_eq!(output.contains("has no effect"), has_warning, "{output}");
+    }
+}
+
+#[test]
 fn a_need_that_no_cluster_can_meet_is_rejected() {
     for (needs, part) in [
         ("", "`needs` is empty"),
@@ -227,12 +252,16 @@ fn an_error_of_the_runner_keeps_the_logs_and_the_export() {
 
 #[test]
 fn a_setup_that_the_runner_stops_shows_its_output() {
-    let keys = "tolerates = []\ninit = [\"sh -c 'echo creating; while :; do :; done'\"]";
+    let keys = "tolerates = []\ninit = [\"sh -c 'echo creating; while :; do i=$((i+1)); done'\"]";
     let result = run(
         server("1", keys, "").path(),
         "--server server.toml sweep --step-timeout 200ms",
     );
-    assert_rejected(&result, 2, &["without a system call", "creating"]);
+    assert_rejected(
+        &result,
+        2,
+        &["of `init`", "without a system call", "creating"],
+    );
 }
 
 #[test]
@@ -278,6 +307,8 @@ fn the_trial_honours_only_and_set_and_the_sweep_lists_its_costs() {
     ] {
         let result = sweep(options);
         assert_ne!(result.status, Some(2), "{}", result.stderr);
+        let is_idle = result.stderr.contains("no operation of the trial");
+        assert_eq!(is_idle, !options.contains("good"), "{}", result.stderr);
         assert_has(&result.stdout, &["CPU time: boots ", "perl ", "Synod "]);
     }
 }

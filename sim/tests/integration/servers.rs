@@ -48,7 +48,7 @@ fn a_server_that_does_not_start_is_a_usage_error() {
         (
             "",
             "setup = ['cat missing']",
-            ["cat missing` exited", "No such file"],
+            ["cat missing` of `setup` exited", "No such file"],
         ),
         (
             "",

@@ -168,7 +168,11 @@ impl LineChannel {
         }
         self.observations.push(observations::exchange("< ", line));
         let client = Client(index_after('c', destination)?);
-        if body["type"] == "error" && body["missing"] == true {
+        if body["type"] == "error" && !body["missing"].is_null() && !body["missing"].is_boolean() {
+            let input = "a `missing` in an error reply that is neither `true` nor `false`";
+            self.observations
+                .push(Observation::DroppedInput(input.to_owned()));
+        } else if body["type"] == "error" && body["missing"] == true {
             let text = body["text"].as_str().unwrap_or("an error with `missing`");
             self.observations.push(observations::store_missing(text));
         }

@@ -14,7 +14,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::placeholders::{LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program};
-use super::{Need, ServerFile, WireProtocol};
+use super::{FaultClass, Need, ServerFile, WireProtocol};
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::setup::trial_setup;
 
@@ -72,6 +72,46 @@ pub(crate) fn ignored_values(text: &str) -> Vec<Problem> {
         .chain(pairs)
         .filter_map(warning)
         .collect()
+}
+
+/// Warns about the disk faults that `file`, whose valid source is `text`, mentions in vain.
+pub(crate) fn unused_disk_faults(file: &ServerFile, text: &str) -> Vec<Problem> {
+    use FaultClass::{BitRot, Corruption, DiskError, DiskFull, DiskLoss};
+    let table = DeTable::parse(text)
+        .map(Spanned::into_inner)
+        .unwrap_or_default();
+    let tolerates = |classes: &[FaultClass]| classes.iter().any(|it| file.tolerates.contains(it));
+    let most = file.replicas.as_ref().map_or(5, |range| range[1]);
+    let needs_all = file
+        .quorums(most)
+        .iter()
+        .all(|it| it.len() == usize::from(most));
+    [
+        (
+            needs_all && tolerates(&[BitRot, Corruption, DiskLoss]),
+            "tolerates",
+            "the default suite corrupts or loses no disk, because the cluster needs every replica",
+            "write a scenario with `nemesis.budget = \"none\"`",
+        ),
+        (
+            !file.disk_fault_assertions.is_empty()
+                && !tolerates(&[BitRot, Corruption, DiskError, DiskFull, DiskLoss]),
+            "disk-fault-assertions",
+            "no disk fault can excuse an assertion",
+            "add a disk fault to `tolerates`",
+        ),
+    ]
+    .into_iter()
+    .filter(|it| it.0)
+    .filter_map(|(_, key, title, help)| {
+        Some(Problem::at(
+            table.get(key)?.span(),
+            title,
+            "has no effect",
+            help,
+        ))
+    })
+    .collect()
 }
 
 fn unknown(place: Range<usize>, noun: &str, name: &str, known: &[&str]) -> Problem {

@@ -336,7 +336,7 @@ impl Tracee {
         let registers = self.registers()?;
         match spin::try_preempt(registers, is_overdue, || self.step())? {
             None if is_overdue => Err(RunnerError::Spin {
-                seconds: self.spin_limit.as_secs(),
+                seconds: self.spin_limit.as_secs_f64(),
                 address: registers.rip,
             }),
             None if ticks >= PLAIN_WAIT_TICKS => self.preempt_plain_wait(),
@@ -512,7 +512,7 @@ impl AddressSpace for Tracee {
             }
         }
         Err(RunnerError::Spin {
-            seconds: self.spin_limit.as_secs(),
+            seconds: self.spin_limit.as_secs_f64(),
             address: registers.rip,
         })
     }

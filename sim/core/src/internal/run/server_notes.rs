@@ -2,6 +2,7 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
+use synod_check::checkers::filter::REPLICA_AUDIT;
 use synod_check::reason::FailureReason;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::{RunFailure, TestOracle};
@@ -46,19 +47,27 @@ impl<J: TestOracle> Run<J> {
         }
         // An exit explains the stall better than any key.
         if !platform.lists_tolerated_faults
-            || self.plan.cluster.replicas < 2
+            || healed.is_empty()
             || world.unexplained_halt().is_some()
         {
             return stall;
         }
-        let note = if (1..usize::from(self.plan.cluster.replicas)).contains(&healed.len()) {
+        let seen = world.observations();
+        let note = if let Some(failure) = &seen.recovery_failure {
+            let words = Vec::from_iter(failure.split_whitespace());
+            Some(format!("`operator.recover` {:.300}", words.join(" ")))
+        } else if seen.is_recovering {
+            Some("`operator.recover` is still running".to_owned())
+        } else if stall.check == REPLICA_AUDIT {
+            None
+        } else if healed.len() < usize::from(self.plan.cluster.replicas) {
             Some(format!(
                 "the heal left only {}; if the server needs other replicas or an operator, set `needs` or \
                  `operator.recover` in its file",
                 format_nodes(healed)
             ))
         } else {
-            (after == StallAfter::Outage && !platform.has_recovery_command).then(|| {
+            (!platform.has_recovery_command).then(|| {
                 "if the server needs an operator after an outage, set `operator.recover` in its file"
                     .to_owned()
             })
@@ -72,7 +81,8 @@ impl<J: TestOracle> Run<J> {
         (has_disk_fault && self.world.platform().lists_tolerated_faults).then(|| {
             format!(
                 "{node} has had a disk fault; if that is meant to reach this assertion, list it in \
-                 `disk-fault-assertions`"
+                 `disk-fault-assertions`, which has {:?}",
+                self.world.platform().disk_fault_assertions
             )
         })
     }

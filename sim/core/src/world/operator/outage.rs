@@ -41,6 +41,7 @@ pub(in crate::world) fn on_timer(cluster: &mut DynCluster<'_>, last: OutageWatch
         machine.runs() && !machine.banished && cluster.budget().must_converge(*node)
     });
     if let Some(node) = first {
+        cluster.trackers.observations.is_recovering = true;
         cluster.start_task(node, MachineTask::Recover);
     }
     schedule(cluster, 0);

@@ -26,6 +26,10 @@ pub(crate) struct ObservationTracker {
     pub last_violator: Option<Node>,
     /// The time and the text of each replica's last reply that the clients' store does not exist.
     pub store_missing: BTreeMap<Node, (Instant, String)>,
+    /// Whether the operator's command for an outage is running.
+    pub is_recovering: bool,
+    /// How that command has ended the last time, if it has failed.
+    pub recovery_failure: Option<String>,
     /// The indexes of the current step's notes that are no lines of the engine's log, in order.
     pub runner_notes: Vec<usize>,
 }
@@ -64,6 +68,9 @@ impl Trackers {
                     .entry(part)
                     .or_default()
                     .insert(node, value)
+            }
+            Observation::CommandEnded(key, result) if key == "operator.recover" => {
+                (seen.is_recovering, seen.recovery_failure) = (false, result.err());
             }
             Observation::Exchange(_)
             | Observation::NoEvents(_)
