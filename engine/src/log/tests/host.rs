@@ -626,7 +626,11 @@ fn host_after(medium: LogMedium, seed: u64, steps: &[Step]) -> Host<FullProbe> {
 fn finish(mut host: Host<FullProbe>) -> (FakeDisk, Recovered) {
     host.run_until_idle();
     let mut all = host.base.clone();
-    all.extend(host.appended.iter().cloned());
+    // A full ring holds records back until a snapshot, which these tests do not request.
+    let durable = &host.appended[..usize::try_from(host.acked).expect("the count is small")];
+    let has_ring = !host.disk.names("log-pmem-").is_empty();
+    assert!(has_ring || durable.len() == host.appended.len());
+    all.extend(durable.iter().cloned());
     (
         host.disk,
         Recovered {
