@@ -140,23 +140,17 @@ fn try_run(
     let compared = compared(invocation, report, &arguments.run);
     // The events and the files up to such an error often explain it.
     let runner_error = runner_error(invocation.engine, record);
+    if matches!(arguments.format, Format::Human) {
+        print(&event_log_output(
+            arguments,
+            report,
+            &trace.events,
+            global.verbose,
+        )?);
+    }
     match arguments.format {
-        Format::Json | Format::Jsonl if runner_error.is_some() => {}
-        Format::Human if runner_error.is_some() => {
-            print(&event_log_output(
-                arguments,
-                report,
-                &trace.events,
-                global.verbose,
-            )?);
-        }
+        _ if runner_error.is_some() => {}
         Format::Human => {
-            print(&event_log_output(
-                arguments,
-                report,
-                &trace.events,
-                global.verbose,
-            )?);
             print(&header(
                 record,
                 compared,
