@@ -113,7 +113,8 @@ impl OpenStore {
                 .max(state + needs.wanted_room.max(blocked)),
         );
         let was_exhausted = ledger.is_exhausted();
-        let allowance = blocked + if was_exhausted { 0 } else { needs.wanted_room };
+        // The ballast's goal follows from `wanted`, so it covers no larger allowance.
+        let allowance = blocked.max(if was_exhausted { 0 } else { needs.wanted_room });
         self.space.secure(
             wanted,
             (needs.fixed_bytes, snapshot_bytes),
