@@ -111,6 +111,8 @@ pub enum Operation {
     QuiesceWrites,
     /// Starts a consumer of the feed at each target, if the engine has that feed.
     Consume(synod_adapter::internal::feed::Feed, ConsumerSettings),
+    /// Ends all faults in effect, and restarts the replicas that are down.
+    EndFaults,
 }
 
 /// The keys of a `consume` action.

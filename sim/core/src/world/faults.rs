@@ -12,6 +12,7 @@ use synod_adapter::time::Span;
 
 use synod_scenario::internal::fault::{CrashTiming, Fault, FaultBudget, ReplicaTarget};
 use synod_scenario::internal::kinds::Operation;
+use synod_scenario::internal::plan::HealScope;
 
 use super::cluster::DynCluster;
 use super::consumers;
@@ -122,6 +123,7 @@ impl FaultInjector<'_, '_> {
                 | Operation::Traffic(..)
                 | Operation::Lock(_)
                 | Operation::Consume(..)
+                | Operation::EndFaults
                 | Operation::Quiesce
                 | Operation::QuiesceWrites
                 | Operation::PreloadCold(..)
@@ -141,8 +143,8 @@ impl FaultInjector<'_, '_> {
     }
 
     fn submit(&mut self, number: FaultNumber, nodes: &[Node], requests: Vec<Operation>) {
-        let cluster = &mut *self.cluster;
         for request in requests {
+            let cluster = &mut *self.cluster;
             let (ctx, clients) = (&mut cluster.ctx, &mut cluster.clients);
             match request {
                 Operation::Burst(burst) => {
@@ -174,6 +176,11 @@ impl FaultInjector<'_, '_> {
                     clients.keys.cold(keys),
                     bytes,
                 ),
+                Operation::EndFaults => {
+                    ctx.fault_counts.credit(number);
+                    *ctx.counters.named.entry("end-faults").or_default() += 1;
+                    self.heal(HealScope::All);
+                }
                 Operation::Quiesce => clients.quiesce(ctx, number, false),
                 Operation::QuiesceWrites => clients.quiesce(ctx, number, true),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),

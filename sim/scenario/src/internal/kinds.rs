@@ -79,6 +79,7 @@ register! {
     lock,
     consume,
     quiesce,
+    end_faults,
     invoke_at,
     initial_learners,
     initial_version,

@@ -45,7 +45,7 @@ frozen! {
         RaiseToInstalledVersion, TrackCopy, Lock(ttl: Span), Quiesce, Preload,
         PreloadCold(keys: u32, bytes: u32), LimitDiskRoom(ppm: u32), Maintenance(name: Option<String>),
         Audit(syncs: u8), Traffic(burst: Burst, traffic: Traffic), QuiesceWrites,
-        Consume(feed: Feed, settings: ConsumerSettings),
+        Consume(feed: Feed, settings: ConsumerSettings), EndFaults,
     }
 }
 

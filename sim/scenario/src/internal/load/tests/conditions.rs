@@ -43,7 +43,7 @@ fn errors_in_a_fault_say_what_belongs_there() {
     let body = |fault| format!("[workload]\n{}", condition("50%", fault));
     assert_reports(
         &body(""),
-        &["a fault has no action", "duplicate, hold-back"],
+        &["a fault has no action", "duplicate, end-faults, hold-back"],
     );
     assert_reports(
         &body("sleep = \"1s\""),
