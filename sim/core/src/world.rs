@@ -24,7 +24,7 @@
 //! | `Clients` | the workload, retries and the operation history |
 //! | `Nemesis` | the faults that are in effect or wait for a trigger |
 //! | `MembershipMonitor` | the configurations that replicas report, and the operator's commands |
-//! | `Trackers` | leaders, accepts and durable slots, derived from messages and disks |
+//! | `Trackers` | leaders, accepts, durable slots and the shapes of steps, derived from messages and disks |
 //! | `Instrumentation` | replica state that the engine reports about itself |
 //! | `StorageChecks` | injected disk faults, unexplained halts and leaked files |
 //! | `AuditState` | the audits that are due |

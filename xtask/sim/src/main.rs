@@ -71,7 +71,9 @@ mod tests {
     #[test]
     fn every_check_has_a_reproducer_for_check_isolation() {
         for check in synod_core::internal::run::checks() {
-            let is_exempt = CHECKS_OF_OTHER_ENGINES.split(' ').any(|it| it == check);
+            // That audit needs another check to judge its copies.
+            let is_exempt = check == "second-fault-audit"
+                || CHECKS_OF_OTHER_ENGINES.split(' ').any(|it| it == check);
             let file = format!("{}/isolation/{check}.toml", env!("CARGO_MANIFEST_DIR"));
             assert!(
                 is_exempt || std::fs::exists(&file).unwrap(),

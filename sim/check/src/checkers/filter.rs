@@ -49,6 +49,9 @@ pub const OPERATOR: &str = "operator";
 /// After the faults are healed, every client gets its first reply within
 /// `heal.first-answer-within`.
 pub const RECOVERY_TIME: &str = "recovery-time";
+/// Copies of the run suffer a further fault at rare moments. The other enabled checks judge them, and
+/// report a failure under their own names.
+pub const SECOND_FAULT_AUDIT: &str = "second-fault-audit";
 /// A user's state machine is correct. This is a check of the suite, whose failures need no cluster.
 pub const STATE_MACHINE: &str = "state-machine";
 /// A replica halts or reports corruption only if an injected disk fault explains it.
@@ -110,7 +113,9 @@ impl CheckFilter {
     pub fn vacuous(&self, has_compared: impl Fn(&str) -> bool) -> &[String] {
         // These two checks count no comparisons in a healthy run.
         let has_run = |name| [CONTRACT, UNEXPLAINED_HALT].contains(&name) || has_compared(name);
-        if self.only.iter().map(String::as_str).any(has_run) {
+        let names = self.only.iter().map(String::as_str);
+        // This audit compares nothing itself.
+        if names.filter(|it| *it != SECOND_FAULT_AUDIT).any(has_run) {
             &[]
         } else {
             &self.only

@@ -24,7 +24,7 @@ use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::filter::{
     CLOSING_AUDIT, CONTRACT, CheckFilter, DISK_BUDGET, EXPECTATION, FENCING_AUDIT, FILE_LEAK,
     LAST_QUORUM_AUDIT, MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, REPLICA_AUDIT, RUN_LEVEL_CHECKS,
-    UNEXPLAINED_HALT,
+    SECOND_FAULT_AUDIT, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
@@ -56,6 +56,7 @@ mod branch_search;
 pub mod crash_points;
 mod determinism_check;
 pub mod disk_images;
+mod extension;
 mod fault_phase;
 mod fencing;
 mod final_checks;
@@ -66,11 +67,13 @@ mod precedence;
 mod recovery;
 mod recovery_audit;
 mod replica_audit;
+mod second_fault;
 mod server_notes;
 mod state;
 pub(crate) mod stepping;
 
 use final_verdict::Cause;
+pub use second_fault::{Aim, Exposure, SecondFaults};
 pub use state::ACCOUNTED_BYTES_MAX;
 use state::{Run, StatsSnapshot};
 
@@ -116,6 +119,8 @@ pub struct RunSpec {
     /// Multiplies the liveness timeouts, on top of the multiplier that the system under test
     /// declares. Normally 1; a larger value distinguishes a slow engine from a stuck engine.
     pub patience: u64,
+    /// The copies of the second-fault audit, if `jury` enables it.
+    pub second_faults: SecondFaults,
 }
 
 impl RunSpec {
@@ -131,6 +136,7 @@ impl RunSpec {
             jury: CheckFilter::default(),
             record: Recording::Nothing,
             patience: 1,
+            second_faults: SecondFaults::Sampled,
         }
     }
 
@@ -142,6 +148,18 @@ impl RunSpec {
             knobs: self.plan.cluster.knobs.clone(),
             bug: self.bug.clone(),
             probe: self.probe,
+        }
+    }
+
+    /// Executes the run, and returns inputs that give its outcome without the second-fault audit.
+    #[must_use]
+    pub fn without_second_faults(&self) -> Self {
+        let mut details = RunDetails::default();
+        let _ = catch_panic(|| run_in_detail(self, &mut details));
+        Self {
+            plan: (details.exposure).map_or_else(|| self.plan.clone(), |it| it.plan),
+            second_faults: SecondFaults::Off,
+            ..self.clone()
         }
     }
 
@@ -223,6 +241,13 @@ pub struct RunDetails {
     pub effects: BTreeMap<FaultNumber, u64>,
     /// The typed form of [`RunOutcome::tale`] and of the failure.
     pub trace: TypedTrace,
+    exposure: Option<Exposure>,
+}
+
+/// Returns the origin of the run's failure, if the second-fault audit has found it.
+#[must_use]
+pub fn exposure_of(details: &RunDetails) -> Option<Exposure> {
+    details.exposure.clone()
 }
 
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
@@ -233,6 +258,7 @@ pub fn checks() -> impl Iterator<Item = &'static str> {
         MUTUAL_EXCLUSION,
         REPLICA_AUDIT,
         DISK_BUDGET,
+        SECOND_FAULT_AUDIT,
     ])
 }
 
@@ -290,9 +316,7 @@ pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
         run_branching(spec, subject, &new_checker, details)
     } else {
-        let run = Run::completed(spec, subject, new_checker());
-        details.effects = run.world.effects_by_fault();
-        run.into_outcome(spec, &mut details.trace)
+        second_fault::run(spec, subject, details)
     }
 }
 
@@ -371,9 +395,7 @@ const CROSS_REPLICA_CHECKS: [&str; 3] = [
 impl<J: TestOracle> Run<J> {
     fn completed(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
         let mut run = Self::start(spec, subject, judge);
-        if let Err(panic) = catch_panic(|| run.run_to_completion()) {
-            run.record_panic(&panic);
-        }
+        run.guarded(Self::run_to_completion);
         run
     }
 
@@ -469,6 +491,11 @@ impl<J: TestOracle> Run<J> {
                 REPLICA_AUDIT,
                 self.audited_replicas,
                 self.audited_replicas > 0,
+            ),
+            (
+                SECOND_FAULT_AUDIT,
+                self.second_faults,
+                self.second_faults > 0,
             ),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];

@@ -56,7 +56,7 @@ frozen! {
     struct RunSpec {
         plan => Plan, subject: String, bug: Option<String>, probe: ProbeLevel, checks: Checks,
         jury: CheckFilter, record: Recording, patience: u64,
-    }
+    } + { second_faults: open::SecondFaults::Sampled }
 }
 
 impl RunSpec {

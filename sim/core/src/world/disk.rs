@@ -767,6 +767,11 @@ impl Disk {
         file.is_some_and(|file| self.file(file).is_unsynced())
     }
 
+    /// Whether a power loss could undo the creation, the renaming or the removal of a file.
+    pub(crate) fn has_unsynced_names(&self) -> bool {
+        self.directory.unsynced_changes().next().is_some()
+    }
+
     /// Whether no operation is in flight.
     #[must_use]
     pub const fn is_idle(&self) -> bool {

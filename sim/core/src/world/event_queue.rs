@@ -108,6 +108,16 @@ impl<T> EventQueue<T> {
         keys.filter_map(|key| Some((time(*key), self.slab[slot(*key)].as_ref()?)))
     }
 
+    /// Removes the entries that `keep` rejects. The others keep their order.
+    pub(crate) fn retain(&mut self, keep: impl Fn(&T) -> bool) {
+        let mut all = std::mem::take(self);
+        while let Some((at, entry)) = all.pop() {
+            if keep(&entry) {
+                self.push(at, entry);
+            }
+        }
+    }
+
     /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {

@@ -26,7 +26,7 @@ pub enum FileClass {
 }
 
 impl FileClass {
-    fn of(names: FileNames, name: FileName) -> Self {
+    pub(super) fn of(names: FileNames, name: FileName) -> Self {
         if let Some(real) = names.real(name) {
             // The name on the disk has a hash, and a number can be anywhere in the real one.
             let words = real

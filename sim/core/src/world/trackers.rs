@@ -13,6 +13,7 @@ mod requests;
 pub(super) mod situations;
 mod sometimes;
 pub(super) mod stalls;
+pub(super) mod steps;
 mod voters;
 
 use synod_adapter::ids::Node;
@@ -59,6 +60,8 @@ pub(super) struct Trackers {
     /// Present if a fault, a script step or a targeted audit depends on durable slots, and the
     /// engine's adapter can decode its files.
     pub durability: Option<Box<DurabilityTracker>>,
+    /// Present if the second-fault audit applies.
+    pub steps: Option<steps::StepTracker>,
     /// Present in the fork of a recovery audit.
     pub participation: Option<Box<Participation>>,
 }
@@ -83,6 +86,7 @@ impl Trackers {
             observations: ObservationTracker::default(),
             accepts: None,
             durability: None,
+            steps: None,
             participation: None,
         };
         if config.plan.depends_on_accepts() {

@@ -3,6 +3,8 @@
 //! The methods here are generic over the observer, so they are compiled once for each observer
 //! type. Keep them thin: logic belongs in the component that owns the state.
 
+pub(crate) mod copies;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

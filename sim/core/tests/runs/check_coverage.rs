@@ -194,6 +194,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
             OPERATOR,
             MUTUAL_EXCLUSION,
             REPLICA_AUDIT,
+            SECOND_FAULT_AUDIT,
             UNEXPLAINED_HALT,
             FENCING_AUDIT,
         ]

@@ -70,6 +70,7 @@ mod removed_replicas;
 mod replica_lag;
 mod script_order;
 mod scripts;
+mod second_faults;
 mod state_size;
 mod stream_independence;
 mod stuck_replicas;

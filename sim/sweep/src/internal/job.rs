@@ -10,7 +10,7 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_check::verdict::PORT;
 use synod_core::internal::run::final_verdict::Rerun;
 use synod_core::internal::run::final_verdict::decide_in_detail;
-use synod_core::internal::run::{Recording, RunDetails, RunSpec};
+use synod_core::internal::run::{Recording, RunDetails, RunSpec, SecondFaults};
 use synod_reports::fingerprint::{fingerprint_of_run, untagged};
 use synod_reports::line::ResultLine;
 use synod_reports::page::model::Page;
@@ -358,6 +358,7 @@ pub fn run_spec(settings: &Settings, drawn: LoadedPlan) -> (RunSpec, CheckScope)
         jury,
         record: Recording::Nothing,
         patience: 1,
+        second_faults: SecondFaults::Sampled,
         plan,
     };
     (spec, judges)

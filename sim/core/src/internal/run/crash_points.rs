@@ -398,10 +398,8 @@ impl CrashSearch<'_> {
             let key = (node, window.class, window.from, window.to.is_some());
             pending.entry(key).or_default()[kind] += 1;
         }
-        let failure = match catch_panic(|| fork.crash_and_finish(&strike)) {
-            Ok(()) => fork.failure.take(),
-            Err(panic) => Some(RunFailure::of_panic(&panic)),
-        };
+        fork.guarded(|fork| fork.crash_and_finish(&strike));
+        let failure = fork.failure.take();
         let compared = fork
             .comparison_counts()
             .into_iter()

@@ -28,6 +28,7 @@ pub fn at_event<E>(
     event: u64,
     take: &mut dyn FnMut(Node, DiskImages) -> Result<(), E>,
 ) -> Result<(), E> {
+    let spec = &spec.without_second_faults();
     let Some(mut run) = SteppedRun::start(spec) else {
         return Ok(());
     };

@@ -175,7 +175,7 @@ impl<J: TestOracle> Run<J> {
     /// Checks that after a power loss on all replicas, each minimal quorum on its own serves all
     /// acknowledged writes. A quorum with detectable corruption may refuse to answer.
     pub(super) fn last_quorum_audit(&mut self) -> StepResult {
-        if !self.check_filter.is_enabled(LAST_QUORUM_AUDIT) {
+        if !self.may_audit(LAST_QUORUM_AUDIT) {
             return Ok(());
         }
         self.world.refresh_injected_faults();

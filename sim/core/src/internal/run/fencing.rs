@@ -36,7 +36,7 @@ impl<J: TestOracle> Run<J> {
     /// Runs each of the trials of `pledge` in a fork of its own. Only safety is checked: a fork may
     /// stall.
     pub(super) fn fencing_audit(&mut self, pledge: &FencingSample) -> StepResult {
-        if !self.check_filter.is_enabled(FENCING_AUDIT)
+        if !self.may_audit(FENCING_AUDIT)
             || self.fencing_audits >= AUDITS_MAX
             || self.has_endless_audit
         {

@@ -24,8 +24,7 @@ impl<J: TestOracle> Run<J> {
     /// Checks that `core` would recover under load if all faults ended now. It gets the time that the
     /// run itself allows for the writes and for the catch-up after its heal.
     pub(super) fn recovery_audit(&mut self, core: &[Node]) -> StepResult {
-        let is_enabled =
-            self.check_filter.is_enabled(ProgressChecker::NAME) && !self.has_endless_audit;
+        let is_enabled = self.may_audit(ProgressChecker::NAME) && !self.has_endless_audit;
         let Some(mut fork) = is_enabled.then(|| self.world.fork()).flatten() else {
             return Ok(());
         };

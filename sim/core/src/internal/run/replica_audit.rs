@@ -90,7 +90,7 @@ impl<J: TestOracle> Run<J> {
         if nodes.is_empty()
             || self.plan.cluster.replicas == 1
             || self.is_past_corruption_budget()
-            || !self.check_filter.is_enabled(REPLICA_AUDIT)
+            || !self.may_audit(REPLICA_AUDIT)
         {
             return Ok(());
         }

@@ -176,6 +176,10 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) fencing_audits: u64,
     /// The number of replicas that replica audits have asked.
     pub(super) audited_replicas: u64,
+    /// The number of copies that the second-fault audit has made.
+    pub(super) second_faults: u64,
+    /// False in a copy, whose own audits would multiply its cost.
+    pub(super) starts_audits: bool,
     /// The keys of the warnings that audits have raised.
     pub(super) audit_warnings: BTreeSet<String>,
     /// Whether a fork has used up the event budget. No further fencing or recovery audit starts then.
@@ -264,6 +268,8 @@ impl<J: TestOracle> Run<J> {
             quorum_audits: 0,
             fencing_audits: 0,
             audited_replicas: 0,
+            second_faults: 0,
+            starts_audits: true,
             audit_warnings: BTreeSet::new(),
             has_endless_audit: false,
             next_quiet_audit: Instant(0),
@@ -300,6 +306,25 @@ impl<J: TestOracle> Run<J> {
             final_stats: self.final_stats.clone(),
             ..*self
         })
+    }
+
+    /// As [`Self::fork`], but the copy records nothing.
+    pub(super) fn fork_without_recorders(&mut self) -> Option<Self> {
+        let recorders = self.world.observer_mut().1.take();
+        let steps = std::mem::take(&mut self.steps);
+        let copy = self.fork();
+        (self.world.observer_mut().1, self.steps) = (recorders, steps);
+        copy
+    }
+
+    /// Whether the audit that belongs to `check` may start.
+    pub(super) fn may_audit(&self, check: &str) -> bool {
+        self.starts_audits && self.check_filter.is_enabled(check)
+    }
+
+    /// Whether the checks compare the replicas' messages with their disks.
+    pub(super) const fn checks_protocol(&self) -> bool {
+        self.exposes_internals && !self.world.ignores_instrumentation()
     }
 
     /// Reseeds all further random decisions with `salt`, and adds the branch to the plan so that a
@@ -356,6 +381,13 @@ impl<J: TestOracle> Run<J> {
         let inconclusive = self.inconclusive_audit.take();
         let fails = |failure: &RunFailure| failure.class != Verdict::Excused;
         self.failure = failure.clone().filter(fails).or(inconclusive).or(failure);
+    }
+
+    /// Calls `act`, and makes a panic in it the run's failure.
+    pub(super) fn guarded(&mut self, act: impl FnOnce(&mut Self)) {
+        if let Err(panic) = catch_panic(|| act(self)) {
+            self.record_panic(&panic);
+        }
     }
 
     /// Ends the run after a panic. If the final checks also panic, reports the first panic.

@@ -2,7 +2,6 @@
 
 use synod_adapter::internal::OperatingSystem;
 use synod_adapter::{Node, catalog};
-use synod_check::panics::catch_panic;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::RunRecord;
 
@@ -30,12 +29,11 @@ impl<'a> SteppedRun<'a> {
         if run.failure.is_some() || run.phase == Phase::Finished {
             return false;
         }
-        if let Err(panic) = catch_panic(|| {
-            run.step()
-                .unwrap_or_else(|failure| run.end_with(Err(failure)))
-        }) {
-            run.record_panic(&panic);
-        }
+        run.guarded(|run| {
+            if let Err(failure) = run.step() {
+                run.end_with(Err(failure));
+            }
+        });
         true
     }
 

@@ -3,7 +3,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use synod_adapter::DiskError;
-use synod_adapter::assert::collector;
+use synod_adapter::assert::collector::{self, Kind};
+use synod_adapter::assert::internal::knobs;
 use synod_adapter::ids::Node;
 use synod_adapter::internal::{Activity, Observation};
 use synod_adapter::membership::Member;
@@ -26,6 +27,7 @@ use crate::world::lifecycle::pending_crashes::TriggeredCrash;
 use crate::world::machine::CrashTrigger;
 use crate::world::nemesis::RunPhase;
 use crate::world::operator::log::DiskIdentity;
+use crate::world::trackers::steps::ReplicaCondition;
 use crate::world::triggers::{TriggerMatcher, is_write_ack, matching_stores};
 
 /// The reason that the remaining outputs of a step are discarded.
@@ -44,6 +46,15 @@ impl DynCluster<'_> {
             return;
         }
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
+        if let Some(step) = &mut self.trackers.steps {
+            let machine = &self.machines[node];
+            let condition = ReplicaCondition {
+                is_recovering: !machine.ready,
+                was_corrupted: self.storage_checks.injected.had_disk_fault(node),
+                had_disk_error: machine.io.failed_recently(self.ctx.now),
+            };
+            step.on_input(&self.config, node, condition, &input);
+        }
         self.call_process(node, input, &mut outputs);
         if self.config.platform.has_admin_tasks() || self.config.platform.has_locks {
             self.collect_tasks(node);
@@ -158,9 +169,12 @@ impl DynCluster<'_> {
         }
         self.config.knobs.enter(node.0, machine.boot);
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
-        self.config
-            .knobs
-            .leave(|knob| self.trackers.situations.on_knob_reached(knob));
+        self.config.knobs.leave(|knob| {
+            self.trackers.situations.on_knob_reached(knob);
+            if let Some(step) = &mut self.trackers.steps {
+                step.on_limit(knobs()[knob].name);
+            }
+        });
         if let Some(system) = process.operating_system() {
             if std::mem::replace(&mut machine.is_in_maintenance, system.is_in_maintenance()) {
                 self.trackers.answers.on_disturbance();
@@ -187,6 +201,12 @@ impl DynCluster<'_> {
         }
         for evaluation in &collector::end_step() {
             let is_first = self.trackers.sometimes.record(node, evaluation);
+            if let Some(step) = &mut self.trackers.steps
+                && evaluation.kind == Kind::Sometimes
+                && evaluation.held > 0
+            {
+                step.on_assertion(evaluation.name);
+            }
             self.ctx.notify(&Notice::Assertion {
                 node,
                 evaluation,
@@ -310,10 +330,13 @@ impl DynCluster<'_> {
                     self.environment().on_triggers_fired();
                 }
             }
-            if let Some(rarity) = &mut self.trackers.rarity
-                && !self.trackers.observations.is_runner_note(index)
-            {
-                rarity.record(&output);
+            if !self.trackers.observations.is_runner_note(index) {
+                if let Some(rarity) = &mut self.trackers.rarity {
+                    rarity.record(&output);
+                }
+                if let Some(step) = &mut self.trackers.steps {
+                    step.on_output(&self.config, &output);
+                }
             }
             match output {
                 Output::Send { to, bytes } => self.outbox().send_message(node, to, bytes),
