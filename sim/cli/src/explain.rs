@@ -152,6 +152,8 @@ fn explain(
     on_stage: &mut dyn FnMut(&str, u64),
 ) -> Result<Explanation, CommandError> {
     let _threads = synod_sweep::internal::SearchThreads::keep_for(&spec);
+    spec = spec.without_second_faults();
+    case.spec.second_faults = spec.second_faults;
     let (plan, record) = round_trip_and_run(&case, &spec.plan).map_err(CommandError::harness)?;
     spec.plan = plan.clone();
     let recorded = RunSpec {

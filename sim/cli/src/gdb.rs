@@ -94,6 +94,7 @@ impl GdbOptions {
                 "gdb cannot follow the audit that begins at event #{fork}, and attaches before it"
             ));
         }
+        let spec = &spec.without_second_faults();
         let start = || {
             SteppedRun::start(spec).ok_or_else(|| CommandError::harness("the engine is unknown"))
         };

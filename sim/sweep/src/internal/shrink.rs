@@ -16,6 +16,7 @@
 pub(crate) mod amounts;
 pub(crate) mod decisions;
 pub mod edits;
+mod exposure;
 pub(crate) mod labels;
 mod large_cuts;
 mod merge_faults;

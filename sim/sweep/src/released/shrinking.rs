@@ -193,7 +193,11 @@ impl TrialRunner<'_> {
     /// Returns whether a run reproduces the failure. A bare record has that only as a message.
     pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
         let (record, failure) = (record.clone(), TargetFailure::of(record));
-        let trial = Trial { record, failure };
+        let trial = Trial {
+            record,
+            failure,
+            exposure: None,
+        };
         self.to_open().is_reproduced_by(&plan.to_open(), &trial)
     }
 

@@ -14,10 +14,10 @@ use synod_scenario::choices::Strategy;
 use synod_scenario::internal::plan::{Checks, Plan};
 
 use crate::internal::shrink::amounts::Amount;
-use crate::internal::shrink::edits;
 use crate::internal::shrink::repro_file::{ReproFile, SettingPath};
 use crate::internal::shrink::search_threads::SearchThreads;
 use crate::internal::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
+use crate::internal::shrink::{edits, exposure};
 
 /// The maximum number of characters of the failure message in a title.
 const MESSAGE_MAX: usize = 160;
@@ -48,12 +48,12 @@ pub struct Shrunk {
 /// # Errors
 /// Fails if a plan cannot be written as a file that fails in the same way.
 pub fn shrink(
-    mut case: TrialRunner<'_>,
+    case: TrialRunner<'_>,
     plan: &Plan,
     on_improvement: &mut dyn FnMut(&Plan, &TrialRunner<'_>),
 ) -> Result<Shrunk, String> {
     let _threads = SearchThreads::keep_for(&case.spec);
-    let (best, record) = round_trip_and_run(&case, plan)?;
+    let (mut case, best, record) = exposure::without_audit(case, plan)?;
     case.mark_tried(&best);
     case.set_original(&best, &record);
     let all = case.budget;
@@ -227,7 +227,7 @@ impl ShrinkSearch<'_> {
     }
 
     /// Removes faults, steps, clients, operations, replicas and non-default settings.
-    fn structure(&mut self) {
+    pub(super) fn structure(&mut self) {
         loop {
             let before = self.best.clone();
             self.heal_early();

@@ -8,7 +8,7 @@ use synod_adapter::catalog;
 use synod_adapter::internal::allow_step_reuse;
 use synod_check::panics::catch_panic;
 use synod_core::internal::SteppedRun;
-use synod_core::internal::run::{RunDetails, RunSpec, run_in_detail};
+use synod_core::internal::run::{RunDetails, RunSpec, exposure_of, run_in_detail};
 
 use super::trial::{Trial, target_failure};
 
@@ -86,7 +86,12 @@ fn run_here(spec: &RunSpec, extent: Extent) -> Option<Trial> {
     });
     let record = record.ok()??;
     let failure = target_failure(&record, &details.trace);
-    Some(Trial { record, failure })
+    let exposure = exposure_of(&details);
+    Some(Trial {
+        record,
+        failure,
+        exposure,
+    })
 }
 
 /// Runs `extent` of `spec` on a kept thread, or else all of it here. Returns `None` if a panic escapes the run.

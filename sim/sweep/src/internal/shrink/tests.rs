@@ -366,3 +366,25 @@ fn every_library_plan_round_trips_through_its_minimal_file() {
         assert!(lines(&brief.text()) < lines(&whole), "{name}");
     }
 }
+
+#[test]
+fn failure_of_a_copy_shrinks_to_a_file_with_its_faults() {
+    let bug = Some("recovered-tail-not-rewritten");
+    let text = "format = 1\ntitle = 't'\nwhy = 'w'\nworkload = { clients = 3, operations = 150 }\n\
+                heal.at = '3s'\nengine = { snapshot = 20, segment = '4KiB' }";
+    let scenario = parse("cut-off", text, &[], &names()).unwrap();
+    let mut specs = (0..400).map(|seed| spec(draw(&scenario, seed), bug));
+    let failing = |spec: RunSpec| Some((TargetFailure::of(&run(&spec).record)?, spec));
+    let (goal, original) = specs.find_map(failing).unwrap();
+    let case = TrialRunner {
+        spec: original.clone(),
+        scribe: ReproWriter::new(repro(bug)),
+        ..case(goal.clone(), 1, 400_000)
+    };
+    let shrunk = shrink(case, &original.plan, &mut |_, _| ()).unwrap();
+    assert!(shrunk.file.contains("power-loss = "), "{}", shrunk.file);
+    assert!(shrunk.plan.workload.operations < 150, "{}", shrunk.file);
+    let record = run(&spec(shrunk.plan, bug)).record;
+    assert!(goal.is_met(&record), "{record:?}");
+    assert!(!record.message.unwrap().contains("in a copy"));
+}

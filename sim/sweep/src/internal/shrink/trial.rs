@@ -3,6 +3,7 @@
 use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::internal::details_of;
 use synod_check::trace::event_record::TypedTrace;
+use synod_core::internal::run::Exposure;
 use synod_reports::record::{RunRecord, Verdict};
 
 use super::trial_runner::TargetFailure;
@@ -11,6 +12,7 @@ use super::trial_runner::TargetFailure;
 pub(crate) struct Trial {
     pub record: RunRecord,
     pub failure: Option<TargetFailure>,
+    pub exposure: Option<Exposure>,
 }
 
 impl Trial {

@@ -370,6 +370,7 @@ fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> Trial {
     search_threads::run(spec, extent).unwrap_or_else(|| Trial {
         record: RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass),
         failure: None,
+        exposure: None,
     })
 }
 
