@@ -7,6 +7,11 @@ use synod_adapter::time::Span;
 /// The time for which a boot retries an unreadable sector.
 const READ_RETRY_TIME: Span = Span::from_millis(3750);
 
+/// The shortest backlog that needs no longer deadline.
+const USUAL_BACKLOG_MIN: u64 = 16;
+/// The largest value of the knob `window`.
+const DRAWN_WINDOW_MAX: u64 = 64;
+
 /// Returns the time by which `limits` extend a run's deadlines.
 pub(super) fn allowance(setup: &Setup, limits: &RunLimits<'_>) -> Span {
     // A boot halts if a further file has become unreadable during its retries, and the next one starts over.
@@ -15,7 +20,18 @@ pub(super) fn allowance(setup: &Setup, limits: &RunLimits<'_>) -> Span {
     } else {
         Span(0)
     };
-    boot + download_time(setup, limits) + queueing_time(limits) + pipeline_time(setup, limits)
+    let waits = queueing_time(limits) + pipeline_time(setup, limits) + backlog_time(setup, limits);
+    boot + download_time(setup, limits) + waits
+}
+
+/// Returns the time in which a leader's window passes a follower that drops most of it, because its backlog is
+/// very short. Each further part waits for a retransmission.
+fn backlog_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
+    let backlog = (limits.least)("backlog").filter(|it| *it < USUAL_BACKLOG_MIN);
+    let parts = backlog.map_or(0, |it| {
+        u64::from(setup.knobs.window).max(DRAWN_WINDOW_MAX) / it
+    });
+    Span(parts * setup.knobs.election_timeout.1.0)
 }
 
 /// Returns the time in which the open requests, and as many that follow them, pass through a narrow pipeline.
@@ -45,9 +61,13 @@ fn download_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
         least,
         ..
     } = *limits;
-    let chunk_limits = [least("message-bytes"), least("snapshot-chunk-bytes")]
-        .into_iter()
-        .flatten();
+    let chunk_limits = [
+        "message-bytes",
+        "short-message-bytes",
+        "snapshot-chunk-bytes",
+    ]
+    .into_iter()
+    .filter_map(least);
     let chunk_bytes = chunk_limits.fold(setup.knobs.message.into(), u64::min);
     let window = least("download-window-bytes").map(|bytes| (bytes / chunk_bytes).max(1));
     let window = window

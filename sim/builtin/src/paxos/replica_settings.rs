@@ -17,18 +17,22 @@ pub(super) fn vary(config: &mut Config, options: &mut Options) {
         0..=2_000_000,
         per_replica
     ));
-    config.queue = knob!("queue", config.queue, 2..=256, per_replica);
-    config.backlog = knob!("backlog", config.backlog, 16..=128, per_replica);
+    config.queue = knob!("queue", config.queue, 1..=256, per_replica);
+    config.backlog = knob!("backlog", config.backlog, 1..=128, per_replica);
     config.message_bytes = knob!(
         "message-bytes",
         config.message_bytes,
         512..=16384,
         per_replica
     );
+    // A snapshot takes one message for each chunk of this size, so only a few runs can afford it.
+    if config.message_bytes == 512 {
+        config.message_bytes = knob!("short-message-bytes", 512, 1..=256, per_replica);
+    }
     config.snapshot_slots = knob!(
         "snapshot-slots",
         config.snapshot_slots,
-        4..=100,
+        1..=100,
         per_replica
     );
     config.snapshot_bytes = knob!(

@@ -18,6 +18,7 @@ use synod_reports::record::Verdict;
 
 use super::server_notes::StallAfter;
 use super::state::{Run, StepResult, check_fork, found_in_fork};
+use crate::world::drawn_limits::recovery_allowance;
 use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
 use crate::world::world::World;
@@ -140,12 +141,13 @@ impl<J: TestOracle> Run<J> {
     fn audit_timeout(&self) -> Span {
         let (_, election) = self.plan.cluster.knobs.election_timeout;
         let elections = AUDIT_TIMEOUT_ELECTIONS.saturating_mul(self.timeout_multiplier);
-        Span(election.0.saturating_mul(elections))
+        let allowance = recovery_allowance(&self.plan, self.world.subject(), self.world.setup());
+        Span(election.0.saturating_mul(elections)) + allowance
     }
 
     /// Checks that `quorum`, which needs the vote of the old copy in `copy`, serves no reads on its own.
     fn old_copy_audit(&mut self, copy: Node, quorum: &[Node]) -> StepResult {
-        if !self.check_filter.is_enabled(LAST_QUORUM_AUDIT) {
+        if !self.may_audit(LAST_QUORUM_AUDIT) {
             return Ok(());
         }
         self.quorum_audits += 1;
