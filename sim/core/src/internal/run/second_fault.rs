@@ -74,14 +74,15 @@ pub(super) fn run(
     subject: &'static dyn Subject,
     details: &mut RunDetails,
 ) -> RunOutcome {
-    // A scenario that expects a failure is outside the engine's promises.
-    let applies =
-        spec.jury.is_enabled(SECOND_FAULT_AUDIT) && spec.plan.checks.expect_failure.is_none();
+    let mut trunk = Run::start(spec, subject, spec.checker_for(subject));
+    // Outside its fault model, an engine may survive one schedule and still fail under a further fault.
+    let is_promised =
+        spec.plan.checks.expect_failure.is_none() && !trunk.world.exceeds_fault_model();
+    let applies = is_promised && spec.jury.is_enabled(SECOND_FAULT_AUDIT);
     let mode = match applies {
         true => spec.second_faults,
         false => SecondFaults::Off,
     };
-    let mut trunk = Run::start(spec, subject, spec.checker_for(subject));
     let mut audit = SecondFaultAudit::new(spec, mode);
     trunk.guarded(|trunk| audit.run(trunk));
     details.effects = trunk.world.effects_by_fault();
