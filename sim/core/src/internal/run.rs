@@ -73,7 +73,7 @@ mod state;
 pub(crate) mod stepping;
 
 use final_verdict::Cause;
-pub use second_fault::{Aim, Exposure, SecondFaults};
+pub use second_fault::{Exposure, SecondFaults, TrialChoice};
 pub use state::ACCOUNTED_BYTES_MAX;
 use state::{Run, StatsSnapshot};
 

@@ -20,7 +20,7 @@ use synod_reports::warnings::UNFINISHED_AUDIT;
 use synod_scenario::internal::plan::Plan;
 
 use self::moments::{Shape, StepCounts, shape_of};
-use self::trial::{Die, Trial, TrialEnd, TrialKind};
+use self::trial::{Trial, TrialEnd, TrialKind, TrialRng};
 use super::extension::{ExtendedRun, Extension, Stop};
 use super::final_verdict::Cause;
 use super::state::{Phase, Run};
@@ -30,14 +30,14 @@ use super::{RunDetails, RunOutcome, RunSpec};
 const EVENTS_PER_COPIED_EVENT: u64 = 2;
 /// The cost of making a copy, in events.
 const EVENTS_PER_FORK: u64 = 50;
-/// A rare step gets a copy with the probability `weight * unspent events / ODDS`.
-const ODDS: u64 = 500_000;
+/// A rare step gets a copy with the probability `weight * unspent events / SAMPLING_DIVISOR`.
+const SAMPLING_DIVISOR: u64 = 500_000;
 /// The most unspent events that count, so that a long run does not copy every rare step.
 const UNSPENT_MAX: u64 = 2000;
 /// Under black-box checks, a copy runs to its end, which costs about this many times as much.
 const COST_OF_FINAL_CHECKS: u64 = 8;
-/// The most steps at which an [`Aim`] is tried in one run.
-const AIMED_TRIALS_MAX: u64 = 12;
+/// The most steps at which a [`TrialChoice`] is tried in one run.
+const REPEATED_TRIALS_MAX: u64 = 12;
 
 /// The copies in which a run tries a second fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -48,12 +48,12 @@ pub enum SecondFaults {
     /// No copy is made.
     Off,
     /// Only the trial of an earlier failure is made, and the run ends with the first copy that fails.
-    Aimed(Aim),
+    Repeated(TrialChoice),
 }
 
 /// A trial, and the kind of step that it follows. Unlike a time, it keeps its meaning in a smaller plan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Aim {
+pub struct TrialChoice {
     shape: Shape,
     kind: TrialKind,
     salt: u64,
@@ -65,7 +65,7 @@ pub struct Exposure {
     /// The run's plan with the copy's faults. It fails without any copy.
     pub plan: Plan,
     /// The trial that has failed.
-    pub aim: Aim,
+    pub choice: TrialChoice,
 }
 
 /// Runs a plan under the second-fault audit. If only a copy fails, returns the outcome of replaying it from the start.
@@ -76,9 +76,9 @@ pub(super) fn run(
 ) -> RunOutcome {
     let mut trunk = Run::start(spec, subject, spec.checker_for(subject));
     // Outside its fault model, an engine may survive one schedule and still fail under a further fault.
-    let is_promised =
+    let is_within_model =
         spec.plan.checks.expect_failure.is_none() && !trunk.world.exceeds_fault_model();
-    let applies = is_promised && spec.jury.is_enabled(SECOND_FAULT_AUDIT);
+    let applies = is_within_model && spec.jury.is_enabled(SECOND_FAULT_AUDIT);
     let mode = match applies {
         true => spec.second_faults,
         false => SecondFaults::Off,
@@ -96,7 +96,7 @@ pub(super) fn run(
     };
     let replay = copy.extension.apply_to_spec(spec);
     let mut run = match mode {
-        SecondFaults::Aimed(_) => *copy.run,
+        SecondFaults::Repeated(_) => *copy.run,
         _ => Run::completed(&replay, subject, spec.checker_for(subject)),
     };
     let note = describe(&copy.extension);
@@ -117,7 +117,7 @@ pub(super) fn run(
     }
     details.exposure = Some(Exposure {
         plan: replay.plan,
-        aim: copy.aim,
+        choice: copy.choice,
     });
     outcome
 }
@@ -126,7 +126,7 @@ pub(super) fn run(
 struct FailedCopy<J: TestOracle> {
     run: Box<Run<J>>,
     extension: Extension,
-    aim: Aim,
+    choice: TrialChoice,
 }
 
 /// Advances a run, and makes its copies.
@@ -134,7 +134,7 @@ struct SecondFaultAudit<'a, J: TestOracle> {
     spec: &'a RunSpec,
     mode: SecondFaults,
     counts: StepCounts,
-    die: Die,
+    rng: TrialRng,
     /// The events in all copies.
     spent: u64,
     /// The first copy that has failed. No further one is made.
@@ -147,67 +147,67 @@ impl<'a, J: TestOracle> SecondFaultAudit<'a, J> {
             spec,
             mode,
             counts: StepCounts::default(),
-            die: Die(spec.plan.seed),
+            rng: TrialRng(spec.plan.seed),
             spent: 0,
             failed: None,
         }
     }
 
-    /// Runs `trunk` through its fault phase, and then to its end unless the audit is aimed.
+    /// Runs `trunk` through its fault phase, and then to its end unless the audit repeats a trial.
     fn run(&mut self, trunk: &mut Run<J>) {
-        let is_aimed = matches!(self.mode, SecondFaults::Aimed(_));
+        let is_repeated = matches!(self.mode, SecondFaults::Repeated(_));
         if self.mode != SecondFaults::Off {
             trunk.world.track_steps();
         }
-        trunk.starts_audits = !is_aimed;
+        trunk.starts_audits = !is_repeated;
         while self.mode != SecondFaults::Off && trunk.phase == Phase::Chaos {
             if let Err(failure) = trunk.step() {
                 return trunk.end_with(Err(failure));
             }
-            if let Some((node, aim)) = self.choose(trunk) {
-                self.try_in_copy(trunk, node, aim);
+            if let Some((node, choice)) = self.choose(trunk) {
+                self.try_in_copy(trunk, node, choice);
             }
         }
-        if !is_aimed {
+        if !is_repeated {
             trunk.run_to_completion();
         }
     }
 
     /// Returns the trial that follows the last step of `trunk`, and the replica of that step.
-    fn choose(&mut self, trunk: &mut Run<J>) -> Option<(Node, Aim)> {
+    fn choose(&mut self, trunk: &mut Run<J>) -> Option<(Node, TrialChoice)> {
         let (node, step) = trunk.world.take_step()?;
         let shape = shape_of(step);
-        if let SecondFaults::Aimed(aim) = self.mode {
-            let is_due = shape == aim.shape && trunk.second_faults < AIMED_TRIALS_MAX;
-            return (is_due && may_copy(trunk)).then_some((node, aim));
+        if let SecondFaults::Repeated(choice) = self.mode {
+            let is_due = shape == choice.shape && trunk.second_faults < REPEATED_TRIALS_MAX;
+            return (is_due && may_copy(trunk)).then_some((node, choice));
         }
         let weight = self.counts.weigh(step);
         if weight == 0 || !may_copy(trunk) {
             return None;
         }
         let unspent = (trunk.world.events() / EVENTS_PER_COPIED_EVENT).saturating_sub(self.spent);
-        let odds = match trunk.checks_protocol() {
-            true => ODDS,
-            false => ODDS * COST_OF_FINAL_CHECKS,
+        let divisor = match trunk.checks_protocol() {
+            true => SAMPLING_DIVISOR,
+            false => SAMPLING_DIVISOR * COST_OF_FINAL_CHECKS,
         };
-        if self.die.below(odds) >= weight * unspent.min(UNSPENT_MAX) {
+        if self.rng.below(divisor) >= weight * unspent.min(UNSPENT_MAX) {
             return None;
         }
-        let mut die = Die(self.die.below(u64::MAX));
-        let kind = TrialKind::draw(trunk, node, &mut die)?;
-        let salt = die.0;
-        Some((node, Aim { shape, kind, salt }))
+        let mut rng = TrialRng(self.rng.below(u64::MAX));
+        let kind = TrialKind::draw(trunk, node, &mut rng)?;
+        let salt = rng.0;
+        Some((node, TrialChoice { shape, kind, salt }))
     }
 
-    fn try_in_copy(&mut self, trunk: &mut Run<J>, node: Node, aim: Aim) {
+    fn try_in_copy(&mut self, trunk: &mut Run<J>, node: Node, choice: TrialChoice) {
         let Some(mut copy) = ExtendedRun::of(trunk) else {
             self.mode = SecondFaults::Off;
             return;
         };
         trunk.second_faults += 1;
         let result = catch_panic(|| {
-            let (copy, die) = (&mut copy, Die(aim.salt));
-            let end = Trial { copy, node, die }.run(aim.kind);
+            let (copy, rng) = (&mut copy, TrialRng(choice.salt));
+            let end = Trial { copy, node, rng }.run(choice.kind);
             match end {
                 Err(Stop::Failed(failure)) => copy.run.end_with(Err(*failure)),
                 Ok(TrialEnd::RunToEnd) | Err(Stop::Healed) if copy.run.world.script_is_done() => {
@@ -227,7 +227,7 @@ impl<'a, J: TestOracle> SecondFaultAudit<'a, J> {
                 self.failed = Some(FailedCopy {
                     run,
                     extension,
-                    aim,
+                    choice,
                 });
                 self.mode = SecondFaults::Off;
             }

@@ -27,11 +27,11 @@ pub(super) fn without_audit<'a>(
     };
     case.spec.second_faults = SecondFaults::Sampled;
     let found = case.trial(plan).exposure.ok_or(error)?;
-    let aimed = SecondFaults::Aimed(found.aim);
-    case.spec.second_faults = aimed;
+    let repeated = SecondFaults::Repeated(found.choice);
+    case.spec.second_faults = repeated;
     let smaller = smaller_plans(&mut case, plan);
     for plan in smaller.iter().rev() {
-        case.spec.second_faults = aimed;
+        case.spec.second_faults = repeated;
         let exposure = case.trial(plan).exposure;
         case.spec.second_faults = SecondFaults::Off;
         let exposed = exposure.as_ref().map_or(plan, |it| &it.plan);

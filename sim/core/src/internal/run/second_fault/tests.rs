@@ -56,7 +56,7 @@ fn a_copy_has_the_digest_of_the_file_of_its_extended_plan() {
         let mut trial = Trial {
             copy: &mut copy,
             node,
-            die: Die(seed),
+            rng: TrialRng(seed),
         };
         assert!(trial.run(kinds[seed as usize % 4]).is_ok(), "seed {seed}");
         copy.heal_and_finish(&spec);

@@ -21,9 +21,9 @@ const STALLED_CHANGES_MAX: u64 = 40;
 const RECOVERY_CHANGES_MAX: u64 = 32;
 
 /// A sequence of random numbers.
-pub(super) struct Die(pub u64);
+pub(super) struct TrialRng(pub u64);
 
-impl Die {
+impl TrialRng {
     pub fn below(&mut self, bound: u64) -> u64 {
         self.0 = xxh3_64_with_seed(&[], self.0);
         self.0 % bound.max(1)
@@ -49,7 +49,7 @@ pub(super) enum TrialKind {
 
 impl TrialKind {
     /// Draws one of the kinds that apply to `node` now.
-    pub fn draw<J: TestOracle>(run: &Run<J>, node: Node, die: &mut Die) -> Option<Self> {
+    pub fn draw<J: TestOracle>(run: &Run<J>, node: Node, rng: &mut TrialRng) -> Option<Self> {
         let world = &run.world;
         let has_outages = world.has_quorum_audits() && world.subject().has_storage();
         let is_writing =
@@ -68,7 +68,7 @@ impl TrialKind {
         ];
         let kinds = weights.into_iter().filter(|it| it.2);
         let kinds = kinds.flat_map(|(kind, weight, _)| std::iter::repeat_n(kind, weight));
-        die.pick(&Vec::from_iter(kinds))
+        rng.pick(&Vec::from_iter(kinds))
     }
 }
 
@@ -85,7 +85,7 @@ pub(super) struct Trial<'a, J: TestOracle> {
     pub copy: &'a mut ExtendedRun<J>,
     /// The replica that has taken the rare step.
     pub node: Node,
-    pub die: Die,
+    pub rng: TrialRng,
 }
 
 impl<J: TestOracle> Trial<'_, J> {
@@ -127,7 +127,7 @@ impl<J: TestOracle> Trial<'_, J> {
 
     /// Injects the crash `fault`, ends all other faults, and boots the replicas.
     fn crash(&mut self, mut fault: Fault) -> Result<(), Stop> {
-        if fault.kind() == "power-loss" && self.die.below(2) == 0 {
+        if fault.kind() == "power-loss" && self.rng.below(2) == 0 {
             fault = fault.with("keep", UnsyncedSurvival::Nothing);
         }
         self.copy.inject([(fault, BRIEFLY), end_faults()])
@@ -136,7 +136,7 @@ impl<J: TestOracle> Trial<'_, J> {
     /// Stalls a file. Returns whether the outage follows.
     fn overtake(&mut self) -> Result<bool, Stop> {
         let (node, world) = (self.node, &self.copy.run.world);
-        let Some(file) = self.die.pick(&unsynced_files(world, node)) else {
+        let Some(file) = self.rng.pick(&unsynced_files(world, node)) else {
             return Ok(false);
         };
         let stall = Fault::on("disk-stall", only(node)).with("files", world.selector_of(file));
@@ -155,11 +155,11 @@ impl<J: TestOracle> Trial<'_, J> {
     fn interrupt_recovery(&mut self) -> Result<(), Stop> {
         // After a kill, a recovery reads data that is not durable yet.
         let world = &self.copy.run.world;
-        let is_kill = (world.disk(self.node).has_unsynced_names() || self.die.below(2) == 0)
+        let is_kill = (world.disk(self.node).has_unsynced_names() || self.rng.below(2) == 0)
             && world.may_inject("kill");
         let kind = if is_kill { "kill" } else { "power-loss" };
         self.crash(Fault::on(kind, only(self.node)))?;
-        for _ in 0..=self.die.below(RECOVERY_CHANGES_MAX) {
+        for _ in 0..=self.rng.below(RECOVERY_CHANGES_MAX) {
             if !self.await_disk_change(self.election_timeout())? {
                 break;
             }
@@ -201,7 +201,7 @@ impl<J: TestOracle> Trial<'_, J> {
         // The promise of the replica under test is checked only if it is sent to a peer.
         let is_fit = |it: &&Node| **it != self.node && world.are_ready(&[**it]);
         let candidate = self
-            .die
+            .rng
             .pick(&Vec::from_iter(candidates.iter().filter(is_fit)));
         if let Some(candidate) = candidate.filter(|_| world.subject().campaigns_when_asked()) {
             let campaign = Fault::on("campaign", only(*candidate));
