@@ -1,6 +1,7 @@
 //! The second-fault audit: after a rare step, a copy of the run suffers the fault that would expose a
 //! latent bug.
 //!
+//! The *trunk* is the original run, and a *trial* is the sequence of faults in one copy.
 //! A copy keeps the run's checkers, and gets only ordinary timed faults. If it fails, the run is repeated
 //! from the start with those faults in its plan, and that repetition is the reported outcome.
 
@@ -251,5 +252,5 @@ fn may_copy<J: TestOracle>(run: &Run<J>) -> bool {
 fn describe(extension: &Extension) -> String {
     let kinds = Vec::from_iter(extension.faults.iter().map(|it| it.fault.kind()));
     let (at, kinds) = (extension.from, kinds.join(", "));
-    format!("in a copy of the run, which from {at} s on had only these faults: {kinds}")
+    format!("in a copy of the run, with these faults added from {at} s on: {kinds}")
 }
