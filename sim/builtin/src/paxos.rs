@@ -165,6 +165,7 @@ impl Subject for Synod {
             has_built_in_knobs: true,
             disk_budget: Some(disk_budget::for_data),
             recovery_allowance: Some(recovery_time::allowance),
+            chunk_knobs: &recovery_time::CHUNK_KNOBS,
             session_knobs: &["session-replies", "session-reply-bytes"],
             ..Platform::default()
         }

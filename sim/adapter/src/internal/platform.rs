@@ -51,6 +51,8 @@ pub struct Platform {
     pub has_built_in_knobs: bool,
     /// The knobs that, once drawn, let a session expire earlier than `keeps_sessions` promises.
     pub session_knobs: &'static [&'static str],
+    /// The knobs that bound the bytes of stored data in one message.
+    pub chunk_knobs: &'static [&'static str],
     /// Whether each request passes through the engine's own client library.
     pub has_client_library: bool,
     /// The names of the maintenance commands.

@@ -7,6 +7,13 @@ use synod_adapter::time::Span;
 /// The time for which a boot retries an unreadable sector.
 const READ_RETRY_TIME: Span = Span::from_millis(3750);
 
+/// The knobs that bound the size of a snapshot's chunks.
+pub(super) const CHUNK_KNOBS: [&str; 3] = [
+    "message-bytes",
+    "short-message-bytes",
+    "snapshot-chunk-bytes",
+];
+
 /// The shortest backlog that needs no longer deadline.
 const USUAL_BACKLOG_MIN: u64 = 16;
 /// The largest value of the knob `window`.
@@ -61,13 +68,7 @@ fn download_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
         least,
         ..
     } = *limits;
-    let chunk_limits = [
-        "message-bytes",
-        "short-message-bytes",
-        "snapshot-chunk-bytes",
-    ]
-    .into_iter()
-    .filter_map(least);
+    let chunk_limits = CHUNK_KNOBS.into_iter().filter_map(least);
     let chunk_bytes = chunk_limits.fold(setup.knobs.message.into(), u64::min);
     let window = least("download-window-bytes").map(|bytes| (bytes / chunk_bytes).max(1));
     let window = window

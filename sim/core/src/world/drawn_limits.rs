@@ -16,10 +16,7 @@ pub(crate) fn recovery_allowance(plan: &Plan, subject: &dyn Subject, setup: &Set
     let Some(allowance) = subject.declared_platform().recovery_allowance else {
         return Span(0);
     };
-    let least = |name: &str| {
-        let drawn = plan.knobs.iter().filter(|((knob, _), _)| *knob == name);
-        drawn.flat_map(|(_, values)| values).copied().min()
-    };
+    let least = |name: &str| least_value(plan, name);
     let fetch_time = Span(2 * plan.network.latency.mean().0) + plan.disk.access.mean();
     let limits = RunLimits {
         data: data_bound(plan),
@@ -30,6 +27,12 @@ pub(crate) fn recovery_allowance(plan: &Plan, subject: &dyn Subject, setup: &Set
         least: &least,
     };
     allowance(setup, &limits)
+}
+
+/// Returns the smallest value that the knob `name` has in `plan`, if it is drawn.
+pub(super) fn least_value(plan: &Plan, name: &str) -> Option<u64> {
+    let drawn = plan.knobs.iter().filter(|((knob, _), _)| *knob == name);
+    drawn.flat_map(|(_, values)| values).copied().min()
 }
 
 pub(super) fn data_bound(plan: &Plan) -> DataBound {

@@ -4,6 +4,7 @@ use synod_adapter::time::Instant;
 use synod_check::reason::FailureReason;
 
 use super::cluster::DynCluster;
+use super::drawn_limits::least_value;
 use super::scheduled_event::ScheduledEvent;
 
 synod_check::reasons! {
@@ -17,8 +18,8 @@ synod_check::reasons! {
 pub(crate) const MAX_EVENTS_PER_INSTANT: u64 = 500_000;
 /// The number of messages without a cause that counts as a storm.
 const STORM_MESSAGES: u64 = 50_000;
-/// A transfer of the stored data may take one message for this many bytes.
-const BYTES_PER_MESSAGE: u64 = 128;
+/// A transfer of the stored data may take one round trip for this many bytes, unless a knob draws smaller chunks.
+const CHUNK_BYTES: u64 = 256;
 /// The messages for each replica that a timer or a disk operation may cause: one round trip.
 const MESSAGES_PER_EVENT: u64 = 2;
 /// The same for one attempt of a client's request.
@@ -101,9 +102,12 @@ fn explained_messages(cluster: &DynCluster<'_>, other_events: u64) -> u64 {
         .machines
         .iter()
         .map(|(_, machine)| machine.disk.accounted_bytes());
+    let knobs = cluster.config.platform.chunk_knobs.iter();
+    let drawn = knobs.filter_map(|name| least_value(&cluster.config.plan, name));
+    let chunk_bytes = drawn.fold(CHUNK_BYTES, u64::min).max(1);
     let for_each_replica = other_events * MESSAGES_PER_EVENT
         + cluster.clients.open_attempts() * MESSAGES_PER_ATTEMPT
-        + disks.max().unwrap_or(0) / BYTES_PER_MESSAGE;
+        + 2 * disks.max().unwrap_or(0) / chunk_bytes;
     for_each_replica * u64::from(cluster.ctx.replicas)
 }
 
