@@ -226,7 +226,7 @@ impl BranchSearch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::internal::run::{Checks, RunSpec, run};
+    use crate::internal::run::{Checks, RunSpec, SecondFaults, run};
     use crate::world::testing;
     use synod_builtin::paxos::Synod;
     use synod_check::checkers::filter::CheckFilter;
@@ -245,7 +245,11 @@ mod tests {
     fn failure_in_a_branch_replays_from_its_branch_list() {
         let bug = Some("truncated-prefix-read-as-empty");
         let found = (0..12).find_map(|seed| {
-            let trunk = run(&spec(seed, Strategy::Random, bug));
+            // The search takes the place of the second-fault audit.
+            let trunk = run(&RunSpec {
+                second_faults: SecondFaults::Off,
+                ..spec(seed, Strategy::Random, bug)
+            });
             let outcome = run(&spec(seed, Strategy::Branching, bug));
             if trunk.record.verdict.is_failure() {
                 assert_eq!(outcome.record, trunk.record);

@@ -79,7 +79,9 @@ pub(super) fn run(
     // Outside its fault model, an engine may survive one schedule and still fail under a further fault.
     let is_within_model =
         spec.plan.checks.expect_failure.is_none() && !trunk.world.exceeds_fault_model();
-    let applies = is_within_model && spec.jury.is_enabled(SECOND_FAULT_AUDIT);
+    // The replay of a branch must repeat the search's run, which had no copies.
+    let is_branch = !spec.plan.branches.is_empty();
+    let applies = is_within_model && !is_branch && spec.jury.is_enabled(SECOND_FAULT_AUDIT);
     let mode = match applies {
         true => spec.second_faults,
         false => SecondFaults::Off,
