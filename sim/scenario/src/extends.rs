@@ -25,6 +25,9 @@ const KEY: &str = "extends";
 /// The top-level keys that are not inherited.
 pub const NOT_INHERITED: [&str; 5] = ["format", "title", "why", KEY, "repro"];
 
+/// The built-in folders from which a `weight` of 0 is inherited.
+const ZERO_WEIGHT_FOLDERS: [&str; 3] = ["base/", "short/", "servers/"];
+
 /// The place where `extends` looks for files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FileSource {
@@ -56,9 +59,14 @@ impl FileSource {
 fn built_in(path: &Path) -> Option<String> {
     let name = crate::internal::load::name_of(path);
     let found = embedded::files().iter().find(|(other, _)| *other == name);
-    found
-        .filter(|_| !path.exists())
-        .map(|(_, text)| (*text).to_owned())
+    let (_, text) = found.filter(|_| !path.exists())?;
+    // A release that drops a scenario from its suite must not drop the user's variants of it.
+    Some(
+        match ZERO_WEIGHT_FOLDERS.iter().any(|it| name.starts_with(it)) {
+            true => (*text).to_owned(),
+            false => text.replacen("\nweight = 0", "\nweight = 1", 1),
+        },
+    )
 }
 
 /// Reads the text of a scenario file.

@@ -69,7 +69,7 @@ pub static FILE: Table = Table::new(
 
         /// The scenario's share of the seeds in the default suite, relative to the other scenarios.
         /// With 0 the scenario runs only when it is named. In the suites `short/` and `servers/`, 0 counts as 1,
-        /// or as 100 if the scenario is adaptive.
+        /// or as 100 if the scenario is adaptive. A built-in scenario outside `base/` and those two folders passes its 0 on as 1.
         ///
         /// Default: `1`
         "weight": ValueKind::Whole, bounded(0, 1_000, "weights are relative: write 0 to 1,000");
