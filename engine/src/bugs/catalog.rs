@@ -1048,4 +1048,23 @@ bugs! {
         "wal-fsync-recovery", "resource-leak", "easy",
         "The ledger does not count file headers and promises against the disk budget.",
         "synthetic (incomplete accounting)";
+    RereadLogAlwaysTrusted = "reread-log-always-trusted",
+        "corruption-handling", "durability-loss", "hard",
+        "When one unreadable file of a log becomes readable, a repair takes the whole log for \
+         recovered.",
+        "synthetic (written from the engine's source alone)";
+    CommitCoversUnloggedValues = "commit-covers-unlogged-values",
+        "wal-fsync-recovery", "durability-loss", "hard",
+        "The commit index is logged although values below it are only in memory until the next \
+         snapshot.",
+        "synthetic (written from the engine's source alone)";
+    StalenessNoDriftMargin = "staleness-no-drift-margin",
+        "client-sessions-reads", "safety-linearizability", "hard",
+        "A replica measures the staleness bound of a read on its own clock, without a margin for \
+         drift.",
+        "synthetic (written from the engine's source alone)";
+    PmemCorruptSwitchTakesFirstHeader = "pmem-corrupt-switch-takes-first-header",
+        "persistent-memory", "safety-agreement", "hard",
+        "If the switch is corrupt, recovery takes the first header instead of the later one.",
+        "synthetic (written from the engine's source alone)";
 }

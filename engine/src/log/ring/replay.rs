@@ -70,11 +70,13 @@ impl<'a> RingImage<'a> {
                 }
             }
             // Either slot may be the active one, and the later one has the higher promise.
-            (None, [Some(first), Some(second)]) => Some(if first.0.sequence > second.0.sequence {
-                first
-            } else {
-                second
-            }),
+            (None, [Some(first), Some(second)]) => {
+                let is_first_later = first.0.sequence > second.0.sequence;
+                match probe.flip(Bug::PmemCorruptSwitchTakesFirstHeader, is_first_later, true) {
+                    true => Some(first),
+                    false => Some(second),
+                }
+            }
             (None, _) => None,
         };
         let (header, is_redundant) = active.ok_or(Halt::PromiseLost)?;

@@ -7,6 +7,7 @@
 
 use synod_port::files::OpId;
 
+use crate::bugs::Bug;
 use crate::ids::Slot;
 use crate::io::Halt;
 use crate::log::disk::{Disk, DiskResult};
@@ -78,6 +79,9 @@ impl Repair {
             Err(halt) => return Some(Err(halt)),
         };
         *reread = found.reread.take();
-        (found.lost.is_none() || found.lost_is_chosen).then_some(Ok(found))
+        let is_trusted = found.lost.is_none() || found.lost_is_chosen;
+        probe
+            .flip(Bug::RereadLogAlwaysTrusted, is_trusted, true)
+            .then_some(Ok(found))
     }
 }

@@ -92,10 +92,12 @@ impl ReplicaReads {
     }
 
     /// Returns the newest read index, if at most `bound` of true time has passed since it was valid.
-    fn index_within(&self, now: Mono, bound: Span, core: &Core<impl Probe>) -> Option<Slot> {
+    fn index_within(&self, now: Mono, bound: Span, core: &mut Core<impl Probe>) -> Option<Slot> {
         let (valid_at, index) = self.newest_index?;
         let max_age = core.options.max_drift?.least_local_time(bound);
-        (now - valid_at < max_age).then_some(index)
+        let age = now - valid_at;
+        core.flip(Bug::StalenessNoDriftMargin, age < max_age, age < bound)
+            .then_some(index)
     }
 
     /// Answers, refuses or queues a read. Returns whether a read index must be requested for it.

@@ -107,7 +107,11 @@ impl LogState {
     /// Logs the commit index `chosen`. This asserts that the latest record of each earlier slot
     /// holds the chosen value.
     pub fn log_commit(&mut self, chosen: Slot, core: &mut Core<impl Probe>, fx: &mut Effects) {
-        if self.has_unlogged_values() {
+        if core.flip(
+            Bug::CommitCoversUnloggedValues,
+            self.has_unlogged_values(),
+            false,
+        ) {
             return;
         }
         (self.logged_chosen, self.applied_bytes) = (chosen, 0);
