@@ -204,6 +204,12 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
             "smoke-sweep",
             "sweep --seeds 301000..301200 --verify-determinism 5%",
         ),
+        // This includes the scenarios that the default suite leaves out.
+        synod_step(
+            build,
+            "library",
+            "sweep --set weight=1 --seeds 302000..302250",
+        ),
         findings("check-isolation"),
         findings("published-bugs"),
         Step::new("hunt", Command::new(&build.synod), &hunt),

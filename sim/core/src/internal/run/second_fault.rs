@@ -32,7 +32,7 @@ const EVENTS_PER_COPIED_EVENT: u64 = 2;
 /// The cost of making a copy, in events.
 const EVENTS_PER_FORK: u64 = 50;
 /// A rare step gets a copy with the probability `weight * unspent events / SAMPLING_DIVISOR`.
-const SAMPLING_DIVISOR: u64 = 500_000;
+const SAMPLING_DIVISOR: u64 = 350_000;
 /// The most unspent events that count, so that a long run does not copy every rare step.
 const UNSPENT_MAX: u64 = 2000;
 /// Under black-box checks, a copy runs to its end, which costs about this many times as much.

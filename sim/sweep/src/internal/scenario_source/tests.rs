@@ -246,8 +246,16 @@ fn of(subject: &str, scenarios: &[&str]) -> Result<Selection, String> {
 
 #[test]
 fn scenarios_that_need_unsupported_features_are_skipped() {
-    let [ours, abd] =
-        ["synod", "abd"].map(|subject| of(subject, &[]).expect("the default suite loads").names);
+    let [ours, abd] = ["synod", "abd"].map(|subject| {
+        let every_scenario = Settings {
+            subject: Some(subject.to_owned()),
+            set: vec!["weight=1".to_owned()],
+            ..Settings::default()
+        };
+        select(&every_scenario)
+            .expect("the default suite loads")
+            .names
+    });
     let is_engine_feature = |name: &&String| {
         let folders = ["membership/", "operations/", "pmem/", "reads/", "upgrade/"];
         folders.iter().any(|folder| name.starts_with(folder))
@@ -261,6 +269,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
     let general = ours.iter().filter(|name| !is_engine_feature(name));
     let missing: Vec<&String> = general.filter(|name| !abd.contains(name)).collect();
     let skipped = [
+        "base/situations",
         "liveness/chosen-by-the-dead",
         "liveness/deaf-source",
         "liveness/far-behind",
@@ -291,6 +300,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/tight-disks",
         "storage/undersized-disks",
         "swarm/abandoned-change",
+        "swarm/new-members",
     ];
     assert_eq!(missing, skipped);
     let refused =

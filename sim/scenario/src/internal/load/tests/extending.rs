@@ -219,3 +219,10 @@ fn a_missing_file_falls_back_to_the_built_in_scenario_of_its_name() {
     let own = ("base/conditions.toml", "[workload]\n");
     assert_eq!(load_valid(&[copy, own], &[]).conditions, []);
 }
+
+#[test]
+fn a_variant_of_a_built_in_scenario_without_weight_stays_in_the_suite() {
+    let weight = |text| load_valid(&[("mine/a.toml", text)], &[]).weight;
+    assert_eq!(weight("extends = \"../safety/split-brain.toml\"\n"), 1);
+    assert_eq!(weight("extends = \"../base/conditions.toml\"\n"), 0);
+}
