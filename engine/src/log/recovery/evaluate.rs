@@ -4,6 +4,7 @@ use synod_port::files::FileName;
 
 use super::{ROUNDS, ReadTarget, RecoveredFiles, Recovery, injected};
 use crate::bugs::Bug;
+use crate::config::SECTOR;
 use crate::fact::Fact;
 use crate::ids::{Era, Slot};
 use crate::io::Halt;
@@ -11,7 +12,8 @@ use crate::log::boot_ledger::BootLedger;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
-use crate::log::replay::{Replayed, SegmentSummary, highest_group, replay};
+use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, SegmentSummary, highest_group, replay};
+use crate::log::sector::{Sector, is_zero};
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, numbered_name};
 use crate::log::snapshot_file::SnapshotFile;
 use crate::log::snapshot_files::{self, LogPosition};
@@ -90,16 +92,18 @@ impl Recovery {
         cause: Halt,
         probe: &mut P,
     ) -> RecoveredFiles {
-        let logs = self.segments.keys().copied().chain(self.unread_segments());
-        let snapshots = self.snapshots.keys();
-        let mut ruins: Vec<_> = logs.map(log_name).collect();
-        ruins.extend(snapshots.map(|number| numbered_name(snapshot_files::PREFIX, *number)));
-        ruins.extend(&self.corrupt_snapshots);
         let newest = self.snapshots.values().next_back();
         let base = newest.map(|newest| newest.base);
         let highest = highest_group(&self.segments).max(copy.synced.group);
         let highest = highest.max(base.unwrap_or_default().group);
         let salvaged = self.salvage(base, copy.synced.group, probe);
+        let superseded = self.headerless_abandoned_segments(base.map_or(1, |it| it.group));
+        let logs = self.segments.keys().copied().chain(self.unread_segments());
+        let logs = logs.filter(|number| !superseded.contains(number));
+        let snapshots = self.snapshots.keys();
+        let mut ruins: Vec<_> = logs.map(log_name).collect();
+        ruins.extend(snapshots.map(|number| numbered_name(snapshot_files::PREFIX, *number)));
+        ruins.extend(&self.corrupt_snapshots);
         RecoveredFiles {
             promise: copy,
             ring: None,
@@ -111,13 +115,43 @@ impl Recovery {
                 ..Replayed::empty_after(highest)
             },
             snapshots: newest.copied().into_iter().collect(),
-            superseded_segments: Vec::new(),
+            superseded_segments: superseded.into_iter().map(log_name).collect(),
             obsolete_files: Vec::new(),
             corrupt_files: ruins,
             promise_files: self.promises,
             part: self.part,
             number: self.number,
         }
+    }
+
+    /// Returns the segments of abandoned repairs whose headers are corrupt, of which each boot could leave one.
+    ///
+    /// Such a segment has no group of the old log, which starts at `first_group`, and no invalid sector that could
+    /// hide one. Its header may still have had a cut, so the last of a series stays to show that loss.
+    fn headerless_abandoned_segments(&self, first_group: u64) -> Vec<u64> {
+        let is_headerless =
+            |bytes: &[u8]| !bytes.is_empty() && SegmentHeader::read(bytes).is_none();
+        let lacks_old_groups = |number: u64, bytes: &[u8]| {
+            let mut body = (0..).zip(bytes.chunks(SECTOR)).skip(1);
+            body.all(
+                |(index, sector)| match Sector::read(number, index, sector) {
+                    Sector::Zero => true,
+                    Sector::Valid(head, _) => head.group >= first_group + REPAIR_GROUP_GAP,
+                    // A file may end within a sector.
+                    Sector::Invalid => is_zero(sector),
+                },
+            )
+        };
+        let with_next = self.segments.iter().zip(self.segments.values().skip(1));
+        // Without a snapshot, the first segment marks the start of the log.
+        with_next
+            .skip(1)
+            .filter(|((_, bytes), next)| {
+                self.unread.is_empty() && is_headerless(bytes) && is_headerless(next)
+            })
+            .filter(|((number, bytes), _)| lacks_old_groups(**number, bytes))
+            .map(|((number, _), _)| *number)
+            .collect()
     }
 
     /// Adds an empty file for each missing segment that the promise or a later header names.
