@@ -100,6 +100,8 @@ enum Phase {
 pub(crate) struct SpaceReport {
     /// The room that the store has secured.
     pub room: u64,
+    /// The further room that the space of a ring would give. It holds accepts, but no state.
+    pub ring_room: u64,
     /// Whether more is wanted, and the disk or the configured budget has no more.
     pub is_final: bool,
     /// Whether the log waits for a compaction.

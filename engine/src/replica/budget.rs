@@ -383,7 +383,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let Some(budget) = &mut self.budget else {
             return true;
         };
-        let (room, state) = (budget.own.room, budget.state_bytes);
+        let (room, ring_room, state) = (budget.own.room, budget.own.ring_room, budget.state_bytes);
         // A replica that lags would otherwise want room for all that the cluster writes meanwhile.
         let most = if is_lagging {
             LAGGING_BYTES.get().max(state / 4)
@@ -413,8 +413,12 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             growth: 0,
             unapplied: counted,
         };
+        // A ring that grows for a value lowers the room, perhaps below what the leader has counted on. The ring
+        // then stands in for the value's part in the log, but not for its part in the state.
+        let in_ring = ring_room.min((VALUE_FACTOR - 1) * counted);
         if old >= Some(size(value))
             || self.fits_growth(room, Load::of_writes(state, unapplied))
+            || (is_repeated && load.room(0) <= room.saturating_add(in_ring))
             || (load.fits_deletions(room) && (is_repeated || is_deletion))
         {
             return true;

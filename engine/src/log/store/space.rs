@@ -191,6 +191,7 @@ impl OpenStore {
         let most = configured_room(needs, ledger).filter(|_| loan > 0);
         let report = SpaceReport {
             room: self.space.room.min(most.unwrap_or(u64::MAX)),
+            ring_room: formula.room_of_budget(formula.overhead() + needs.fixed_bytes),
             is_final: self.space.final_room.is_some() || loan > 0,
             is_waiting: is_waiting && step == Step::Wait,
             is_stuck,

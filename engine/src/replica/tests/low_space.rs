@@ -67,3 +67,23 @@ fn declined_write_is_taken_once_the_leader_has_waited_for_it() {
         "no later slot keeps the first one out"
     );
 }
+
+#[test]
+fn ring_stands_in_for_the_log_space_of_a_repeated_accept() {
+    let is_taken = |room, ring_room| {
+        let follower = &mut follower_with(room);
+        let report = SpaceReport {
+            room,
+            ring_room,
+            is_final: true,
+            ..SpaceReport::default()
+        };
+        follower.0.on_space(NOW, report, &mut follower.1);
+        assert!(!takes(follower, NOW, 0, PUT));
+        let later = NOW + follower.0.core.config.retransmit;
+        takes(follower, later, 0, PUT)
+    };
+    assert!(!is_taken(4_000, 0));
+    assert!(is_taken(4_000, 100_000));
+    assert!(!is_taken(2_000, 100_000), "the state would exceed the room");
+}
