@@ -14,6 +14,11 @@ pub(super) const CHUNK_KNOBS: [&str; 3] = [
     "snapshot-chunk-bytes",
 ];
 
+/// The smallest chunk that needs no longer deadline: the shortest message of the scenario format.
+const USUAL_CHUNK_BYTES_MIN: u64 = 512;
+/// The mean size of a download's window on a link that delays and loses messages. Its limit is 256.
+const DISTURBED_WINDOW_CHUNKS: u64 = 64;
+
 /// The shortest backlog that needs no longer deadline.
 const USUAL_BACKLOG_MIN: u64 = 16;
 /// The largest value of the knob `window`.
@@ -74,6 +79,7 @@ fn download_time(setup: &Setup, limits: &RunLimits<'_>) -> Span {
     let window = window
         .into_iter()
         .chain(least("download-window-chunks"))
+        .chain((chunk_bytes < USUAL_CHUNK_BYTES_MIN).then_some(DISTURBED_WINDOW_CHUNKS))
         .min();
     // A source without room for a request drops it, so that about every second one times out.
     let drops = least("extents").or(least("extent-waiters")).is_some();
