@@ -138,11 +138,16 @@ impl<J: TestOracle> Run<J> {
         }
     }
 
-    fn audit_timeout(&self) -> Span {
+    /// Returns the time for which an audit waits if the run has drawn no limits.
+    fn usual_audit_timeout(&self) -> Span {
         let (_, election) = self.plan.cluster.knobs.election_timeout;
         let elections = AUDIT_TIMEOUT_ELECTIONS.saturating_mul(self.timeout_multiplier);
+        Span(election.0.saturating_mul(elections))
+    }
+
+    fn audit_timeout(&self) -> Span {
         let allowance = recovery_allowance(&self.plan, self.world.subject(), self.world.setup());
-        Span(election.0.saturating_mul(elections)) + allowance
+        self.usual_audit_timeout() + allowance
     }
 
     /// Checks that `quorum`, which needs the vote of the old copy in `copy`, serves no reads on its own.
@@ -262,9 +267,12 @@ impl<J: TestOracle> Run<J> {
         within: Span,
         last: Outage,
     ) -> Result<(), (Outage, RunFailure)> {
-        if self.world.required_availability(quorum) == RequiredAvailability::Nothing {
-            return Ok(());
-        }
+        let within = match self.world.required_availability(quorum) {
+            RequiredAvailability::Nothing => return Ok(()),
+            // This quorum may never answer, and tiny limits can allow it more time than the event budget has.
+            RequiredAvailability::Truth => self.usual_audit_timeout(),
+            RequiredAvailability::Answers => within,
+        };
         self.quorum_audits += 1;
         let copy = recovered.and_then(|it| it.quorum_fork(quorum));
         let is_up = copy.is_some();
