@@ -100,7 +100,7 @@ enum Phase {
 pub(crate) struct SpaceReport {
     /// The room that the store has secured.
     pub room: u64,
-    /// The further room that the space of a ring would give. It holds accepts, but no state.
+    /// The room that the disk space of the ring is worth, or 0 for a log in files. Only accepts can use it.
     pub ring_room: u64,
     /// Whether more is wanted, and the disk or the configured budget has no more.
     pub is_final: bool,

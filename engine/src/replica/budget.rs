@@ -413,8 +413,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             growth: 0,
             unapplied: counted,
         };
-        // A ring that grows for a value lowers the room, perhaps below what the leader has counted on. The ring
-        // then stands in for the value's part in the log, but not for its part in the state.
+        // A ring that grows for a large value lowers the room, perhaps below what that value needs. The ring
+        // holds the value's copies in the log, so the room must only cover its copy in the state.
         let in_ring = ring_room.min((VALUE_FACTOR - 1) * counted);
         if old >= Some(size(value))
             || self.fits_growth(room, Load::of_writes(state, unapplied))

@@ -124,10 +124,12 @@ impl Recovery {
         }
     }
 
-    /// Returns the segments of abandoned repairs whose headers are corrupt, of which each boot could leave one.
+    /// Returns the segments of abandoned repairs that can be removed although their headers are corrupt.
+    /// Each boot during a repair could otherwise leave one behind.
     ///
     /// Such a segment has no group of the old log, which starts at `first_group`, and no invalid sector that could
-    /// hide one. Its header may still have had a cut, so the last of a series stays to show that loss.
+    /// hide one. The lost header may have voided earlier groups, so the last of several consecutive such segments
+    /// stays. Later boots then still distrust those groups.
     fn headerless_abandoned_segments(&self, first_group: u64) -> Vec<u64> {
         let is_headerless =
             |bytes: &[u8]| !bytes.is_empty() && SegmentHeader::read(bytes).is_none();

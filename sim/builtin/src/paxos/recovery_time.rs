@@ -16,7 +16,7 @@ pub(super) const CHUNK_KNOBS: [&str; 3] = [
 
 /// The smallest chunk that needs no longer deadline: the shortest message of the scenario format.
 const USUAL_CHUNK_BYTES_MIN: u64 = 512;
-/// The mean size of a download's window on a link that delays and loses messages. Its limit is 256.
+/// A low estimate of the chunks that a download has in flight if its link delays and loses messages. The limit is 256.
 const DISTURBED_WINDOW_CHUNKS: u64 = 64;
 
 /// The shortest backlog that needs no longer deadline.

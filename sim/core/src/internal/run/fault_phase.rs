@@ -269,7 +269,7 @@ impl<J: TestOracle> Run<J> {
     ) -> Result<(), (Outage, RunFailure)> {
         let within = match self.world.required_availability(quorum) {
             RequiredAvailability::Nothing => return Ok(()),
-            // This quorum may never answer, and tiny limits can allow it more time than the event budget has.
+            // This quorum may never answer. Waiting out the allowance for drawn limits could use up the event budget.
             RequiredAvailability::Truth => self.usual_audit_timeout(),
             RequiredAvailability::Answers => within,
         };
