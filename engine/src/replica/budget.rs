@@ -16,7 +16,7 @@ use crate::codec::command::commands;
 use crate::codec::record::OVERHEAD;
 use crate::command::Command;
 use crate::log::store::{Compaction, SpaceReport};
-use crate::snapshot::SnapshotId;
+use crate::snapshot::{SnapshotChunk, SnapshotId};
 use admission::Admission;
 pub(super) use admission::Gate;
 use declined::DeclinedAccepts;
@@ -34,6 +34,16 @@ const MIN_VALUE_BYTES: u64 = 4 << 10;
 
 /// A replica that lags asks for room for this many bytes of accepts, or for a quarter of its state.
 const LAGGING_BYTES: Limit<u64> = limit!("lagging-accept-bytes", 16 << 20, 4096..=262_144);
+
+/// What the budget allows for a chunk of a peer's snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum ChunkAdmission {
+    Take,
+    /// The chunk would end the download, so it is requested again when the room has grown.
+    Defer,
+    /// The disk is too small for the snapshot.
+    Refuse,
+}
 
 /// The room of a replica with a store, and the bytes that it holds.
 #[derive(Clone, Hash, Debug)]
@@ -491,19 +501,29 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             || self.can_catch_up_to(now, load)
     }
 
-    /// Whether this replica fetches a snapshot of `length` bytes. The store secures the room meanwhile.
-    pub(super) fn can_fetch(&mut self, now: Mono, length: u64) -> bool {
+    /// Decides about a chunk of a snapshot that is ahead of the commit index. The store secures the room during the
+    /// download, which must not end before that: the replica could never replace a snapshot beyond its room.
+    pub(super) fn admit_chunk(&mut self, now: Mono, chunk: &SnapshotChunk) -> ChunkAdmission {
         let load = Load {
-            state: length,
+            state: chunk.of.length,
             growth: 0,
             unapplied: 0,
         };
         let fits = self.can_catch_up_to(now, load);
-        self.budget.as_mut().is_none_or(|budget| {
-            budget.has_declined_chosen = false;
-            budget.outgrown_until.take_if(|_| fits);
-            fits || !budget.own.is_final
-        })
+        let Some(budget) = &mut self.budget else {
+            return ChunkAdmission::Take;
+        };
+        let is_last = chunk.at.saturating_add(chunk.bytes.len() as u64) >= chunk.of.length;
+        let admission = if !fits && budget.own.is_final {
+            ChunkAdmission::Refuse
+        } else if !fits && is_last {
+            ChunkAdmission::Defer
+        } else {
+            ChunkAdmission::Take
+        };
+        budget.has_declined_chosen = admission == ChunkAdmission::Defer;
+        budget.outgrown_until.take_if(|_| fits);
+        admission
     }
 
     /// Takes a snapshot for `peer`, which has the slots below `below`, if the newest one does not help a

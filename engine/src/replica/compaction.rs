@@ -8,6 +8,7 @@ pub(super) mod downloads;
 pub(super) mod snapshots;
 
 use super::Replica;
+use super::budget::ChunkAdmission;
 use super::prelude::*;
 use crate::roles::executor::snapshot_loader::{LoadError, SnapshotLoader};
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
@@ -198,10 +199,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // commit index, ends a repair (it must be the newest at that time), or frees disk space.
         let takes_precedence =
             |awaited| awaited > chosen || self.repair.is_running() || self.is_log_waiting();
-        if self.snapshots.pending().is_some_and(takes_precedence)
-            || (chunk.of.below > chosen && !self.can_fetch(now, chunk.of.length))
-        {
+        if self.snapshots.pending().is_some_and(takes_precedence) {
             return;
+        }
+        match (chunk.of.below > chosen).then(|| self.admit_chunk(now, chunk)) {
+            None | Some(ChunkAdmission::Take) => {}
+            Some(ChunkAdmission::Defer) if self.downloads.on_deferred(chunk) => {
+                return self.core.chosen_log.continue_with_source(from, now);
+            }
+            Some(ChunkAdmission::Defer | ChunkAdmission::Refuse) => return,
         }
         let peers = self.eras.catch_up_sources(&self.core).len();
         match self

@@ -148,6 +148,18 @@ impl<M: StreamingStateMachine> Downloads<M> {
         None
     }
 
+    /// Notes a chunk that the replica cannot take yet. Returns whether it continues the download, which then
+    /// has not stalled.
+    pub fn on_deferred(&mut self, chunk: &SnapshotChunk) -> bool {
+        let download = self.current.as_mut();
+        let Some(download) = download.filter(|it| (it.name, it.received) == (chunk.of, chunk.at))
+        else {
+            return false;
+        };
+        (download.unanswered, download.is_last_chance) = (1, false);
+        true
+    }
+
     /// Adds the chunk that continues the download, and the early chunks that follow it. Then
     /// requests more chunks, or returns the complete snapshot unless its checksum is wrong.
     pub fn append(
