@@ -548,6 +548,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             }
             return;
         }
+        self.snapshots.on_catch_up(from, slot);
         self.core.send_chosen_page(from, slot, fx);
     }
 

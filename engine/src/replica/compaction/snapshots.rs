@@ -1,6 +1,7 @@
 //! A replica's own snapshots: when they are due, writing them, and serving them to peers.
 
 mod injected;
+mod log_holds;
 mod write;
 
 use std::collections::VecDeque;
@@ -11,6 +12,7 @@ use crate::roles::executor::snapshot_loader::LoadError;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use injected::bug_install_older_snapshot;
+use log_holds::LogHolds;
 use synod_assert::{Limit, limit};
 use write::SnapshotWrite;
 
@@ -29,6 +31,7 @@ pub(crate) struct Snapshots<M, C> {
     storage: Storage,
     /// The snapshots that are retained for peers, oldest first.
     durable: VecDeque<RetainedSnapshot>,
+    holds: LogHolds,
     /// The chunks that the node must read from a file and send: the peer, the snapshot and the
     /// offset. Empty between steps.
     chunk_requests: Vec<(NodeId, SnapshotId, u64)>,
@@ -45,6 +48,7 @@ impl<M, C> Default for Snapshots<M, C> {
         Self {
             storage: Storage::Memory,
             durable: VecDeque::new(),
+            holds: LogHolds::default(),
             chunk_requests: Vec::new(),
             write: None,
             replacement_index: None,
@@ -78,8 +82,8 @@ impl<M: StreamingStateMachine> LoadedSnapshot<M> {
 /// The number of newest snapshots that are retained, with the values since the oldest of them.
 /// Fixed: it must equal the number that the store keeps.
 const RETAINED_SNAPSHOTS: u32 = 2;
-/// A snapshot that a peer is fetching, and the values after it, are retained until more than this
-/// many snapshots have been taken since the peer's last request.
+/// A snapshot that a peer is fetching is retained until more than this many snapshots have been taken since the
+/// peer's last request. The values after it stay for as many snapshots after the peer has last gained on the log.
 const RETAINED_WHILE_FETCHED: Limit<u32> = limit!("fetched-snapshot-lifetime", 8, 2..=4);
 
 /// A snapshot that peers may fetch.
@@ -90,16 +94,6 @@ struct RetainedSnapshot {
     content: Option<Snapshot>,
     /// The number of further snapshots that this snapshot survives.
     remaining_lifetime: u32,
-}
-
-impl RetainedSnapshot {
-    /// Extends the snapshot's retention, because a peer has asked for a chunk and will ask for
-    /// more.
-    fn on_fetch<P: Probe>(&mut self, probe: &mut P) {
-        if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
-            self.remaining_lifetime = RETAINED_WHILE_FETCHED.apply();
-        }
-    }
 }
 
 impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
@@ -178,6 +172,7 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
                 known.remaining_lifetime = known.remaining_lifetime.saturating_sub(1);
                 stays
             });
+            (self.holds).on_snapshot(name.below, RETAINED_WHILE_FETCHED.get());
         }
         self.durable.push_back(RetainedSnapshot {
             name,
@@ -185,7 +180,23 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
             remaining_lifetime: RETAINED_SNAPSHOTS - 1,
         });
         let oldest = self.durable.front().filter(|_| self.durable.len() > 1);
-        oldest.map_or(Slot(0), |oldest| oldest.name.below)
+        let kept_from = oldest.map_or(Slot(0), |oldest| oldest.name.below);
+        self.holds.first().map_or(kept_from, |it| it.min(kept_from))
+    }
+
+    /// Extends the retention of the snapshot at `index` and of the log after it, because `peer` has asked for a
+    /// chunk and will ask for more.
+    fn on_fetch(&mut self, index: usize, peer: NodeId, probe: &mut impl Probe) {
+        if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
+            let (held, lifetime) = (&mut self.durable[index], RETAINED_WHILE_FETCHED.apply());
+            held.remaining_lifetime = lifetime;
+            self.holds.start(peer, held.name.below, lifetime);
+        }
+    }
+
+    /// Notes that `peer` has requested the values from `slot` on, which the log still has.
+    pub fn on_catch_up(&mut self, peer: NodeId, slot: Slot) {
+        self.holds.on_request(peer, slot);
     }
 
     /// Leaves the bytes of snapshots to the caller's files, instead of holding them in memory.
@@ -358,8 +369,8 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         let Some((held, at)) = wanted.or(newest.zip(Some(0))) else {
             return;
         };
-        let held = &mut self.durable[held];
-        held.on_fetch(&mut core.probe);
+        self.on_fetch(held, to, &mut core.probe);
+        let held = &self.durable[held];
         let of = held.name;
         let Some(snapshot) = &held.content else {
             return self.chunk_requests.push((to, of, at));
@@ -405,10 +416,10 @@ mod tests {
     fn fetched_snapshot_is_retained_for_a_bounded_time() {
         let (mut snapshots, mut probe) = (Snapshots::default(), FullProbe::default());
         assert_eq!(kept(&mut snapshots, &[1, 2, 3]), [2, 3]);
-        snapshots.durable[0].on_fetch(&mut probe);
-        snapshots.durable[1].on_fetch(&mut probe);
+        snapshots.on_fetch(0, NodeId(1), &mut probe);
+        snapshots.on_fetch(1, NodeId(1), &mut probe);
         assert_eq!(kept(&mut snapshots, &Vec::from_iter(4..=10)), [2, 3, 9, 10]);
-        snapshots.durable[1].on_fetch(&mut probe);
+        snapshots.on_fetch(1, NodeId(1), &mut probe);
         let later = kept(&mut snapshots, &[11, 12]);
         assert_eq!(later, [3, 11, 12], "retention is bounded");
         let again = kept(&mut snapshots, &[12]);
