@@ -17,7 +17,7 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::fault_model::invalid_declaration;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{CLUSTER_ID, FactLevel, ProbeLevel, Setup, Subject};
-use synod_adapter::time::Instant;
+use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::before_durable::SendAfterSyncChecker;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
@@ -76,6 +76,9 @@ use final_verdict::Cause;
 pub use second_fault::{Exposure, SecondFaults, TrialChoice};
 pub use state::ACCOUNTED_BYTES_MAX;
 use state::{Run, StatsSnapshot};
+
+/// A run gets its event budget once more for each such time by which drawn limits extend its deadlines.
+const ALLOWANCE_PER_EVENT_BUDGET: Span = Span::from_millis(600_000);
 
 /// Returns the source of random decisions for the plan's strategy and seed.
 fn decision_source(plan: &Plan) -> Box<dyn DecisionSource> {
@@ -186,6 +189,8 @@ impl RunSpec {
         plan.heal.progress_within = plan.heal.progress_within + allowance;
         plan.heal.first_answer_within = plan.heal.first_answer_within + allowance;
         plan.end.time += allowance;
+        let budgets = 1 + allowance.0 / ALLOWANCE_PER_EVENT_BUDGET.0;
+        plan.end.events = plan.end.events.saturating_mul(budgets);
         if !plan.follows_membership() && !subject.declared_platform().lists_tolerated_faults {
             let quorums = subject.quorums(&self.setup());
             plan.extend_core(missing_for_quorum(&quorums, &plan.heal.core));
