@@ -9,6 +9,7 @@
 mod chunked_map;
 mod entry;
 mod page;
+mod search;
 
 use std::hash::{Hash, Hasher};
 

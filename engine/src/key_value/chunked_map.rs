@@ -8,6 +8,7 @@ use synod_assert::{Limit, limit};
 
 use super::entry::LargeEntry;
 use super::page::{Page, Prefix, Stored};
+use super::search::partition_point_near;
 
 /// The most entries in a chunk, unless they all have one prefix.
 const MAX_CHUNK_ENTRIES: Limit<usize> = limit!("store-chunk-entries", 64, 1..=16);
@@ -50,8 +51,13 @@ impl ChunkedMap {
             .filter_map(|prefix| Some((prefix, &*self.chunks[self.chunk_index(prefix)?].base)))
             .collect();
         std::hint::black_box(pages.iter().map(|(_, page)| page.len()).sum::<usize>());
-        pages.iter().for_each(|(_, page)| page.prefetch_slots());
-        (pages.iter()).for_each(|(prefix, page)| page.prefetch_entry(*prefix));
+        (pages.iter()).for_each(|(prefix, page)| page.prefetch_slots(*prefix));
+        let entries = pages.iter().map(|(prefix, page)| page.bytes_of(*prefix));
+        let entries: Vec<&[u8]> = entries.collect();
+        let ends = entries
+            .iter()
+            .filter_map(|it| Some(it.first()? ^ it.last()?));
+        std::hint::black_box(ends.fold(0, |all, it| all ^ it));
     }
 
     /// Inserts or replaces the entry of `key`. `replace` gets the old entry, and returns the new one.
@@ -142,8 +148,14 @@ impl ChunkedMap {
     /// Returns the index of the chunk for `prefix`, or `None` if the map is empty.
     #[inline]
     fn chunk_index(&self, prefix: Prefix) -> Option<usize> {
-        let above = self.bounds.partition_point(|bound| *bound <= prefix);
-        above.checked_sub(1)
+        // Each step interpolates the rest of the distance. The first bound is 0.
+        let (len, mut guess) = (self.bounds.len() as i64, 0);
+        for _ in 0..3 {
+            let distance = i64::from(prefix) - i64::from(*self.bounds.get(guess as usize)?);
+            guess = (guess + (distance.wrapping_mul(len) >> Prefix::BITS)).clamp(0, len - 1);
+        }
+        let is_before = |bound: &Prefix| *bound <= prefix;
+        partition_point_near::<8, _>(&self.bounds, guess as usize, is_before).checked_sub(1)
     }
 
     /// Splits a chunk until its parts are within the limits.

@@ -4,10 +4,15 @@ use std::hint::black_box;
 use std::sync::Arc;
 
 use super::entry::{Entry, LargeEntry, hash};
+use super::search::{partition_point_near, window_start};
 
 /// The largest entry whose bytes are in the page's buffer.
 /// Fixed: it is the length of an array, and short values reach it.
 pub(super) const MAX_SMALL_BYTES: usize = 96;
+
+/// The slots that a search compares first. They take two cache lines.
+/// Fixed: it affects only the speed, and small pages fall back to a binary search.
+const SEARCH_WIDTH: usize = 16;
 
 /// Entries sorted by the key's hash and then by the key. A small entry takes 10 bytes more than its
 /// content.
@@ -18,6 +23,10 @@ pub(super) struct Page {
     bytes: Vec<u8>,
     /// The entries that have no bytes in `bytes`, in order.
     large: Vec<Arc<LargeEntry>>,
+    /// The prefix of the first slot.
+    lowest: Prefix,
+    /// The mean number of slots per prefix, in units of 2^-32.
+    density: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -70,24 +79,41 @@ impl Page {
     }
 
     /// Returns the number of entries whose prefix is below `prefix`.
+    #[inline]
     pub(super) fn count_below(&self, prefix: Prefix) -> usize {
-        self.slots.partition_point(|slot| slot.prefix < prefix)
+        let is_before = |slot: &Slot| slot.prefix < prefix;
+        partition_point_near::<SEARCH_WIDTH, _>(&self.slots, self.guess(prefix), is_before)
     }
 
-    /// Loads each cache line of up to 64 slots, without a branch on the loaded values.
-    pub(super) fn prefetch_slots(&self) {
-        let last = self.slots.len().saturating_sub(1);
-        let slots = (0..=8).filter_map(|line| self.slots.get(last.min(line * 8)));
+    /// Interpolates the index of `prefix`. The result may be beyond the slots.
+    #[inline]
+    fn guess(&self, prefix: Prefix) -> usize {
+        let distance = u64::from(prefix.saturating_sub(self.lowest));
+        ((distance * u64::from(self.density)) >> 32) as usize
+    }
+
+    /// Updates the terms of [`guess`](Self::guess) after the slots have changed.
+    fn calibrate(&mut self) {
+        if let [first, .., last] = self.slots[..] {
+            let density = ((self.len() as u64) << 32) / (u64::from(last.prefix - first.prefix) + 1);
+            (self.lowest, self.density) = (first.prefix, density.try_into().unwrap_or(u32::MAX));
+        }
+    }
+
+    /// Loads the cache lines of the slots that a search for `prefix` compares first.
+    #[inline]
+    pub(super) fn prefetch_slots(&self, prefix: Prefix) {
+        let start = window_start::<SEARCH_WIDTH>(self.guess(prefix), self.len());
+        let lines = [0, SEARCH_WIDTH / 2, SEARCH_WIDTH - 1].into_iter();
+        let slots = lines.filter_map(|offset| self.slots.get(start + offset));
         black_box(slots.fold(0, |all, slot| all ^ slot.end));
     }
 
-    /// Loads the start and the end of the first entry with this prefix.
-    pub(super) fn prefetch_entry(&self, prefix: Prefix) {
+    /// Returns the bytes of the first entry whose prefix is at least `prefix`, without loading them.
+    #[inline]
+    pub(super) fn bytes_of(&self, prefix: Prefix) -> &[u8] {
         let at = self.count_below(prefix);
-        if at < self.len() {
-            let ends = [self.start(at), self.start(at + 1).saturating_sub(1)];
-            black_box(ends.map(|end| self.bytes.get(end).copied()));
-        }
+        &self.bytes[self.start(at)..self.start(self.len().min(at + 1))]
     }
 
     /// Returns the index of `key`, or as the error the index at which to insert it.
@@ -179,6 +205,7 @@ impl Page {
                 let end = self.start(at) as u32;
                 self.slots.reserve_exact(1);
                 self.slots.insert(at, Slot { prefix, end });
+                self.calibrate();
                 at
             }
         };
@@ -203,6 +230,7 @@ impl Page {
         self.remove_large(at);
         self.resize(at, 0);
         self.slots.remove(at);
+        self.calibrate();
         if self.slots.len() * 2 < self.slots.capacity() {
             self.shrink();
         }
@@ -215,10 +243,13 @@ impl Page {
             slots: self.slots.split_off(at),
             bytes: self.bytes.split_off(start),
             large: self.large.split_off(large),
+            ..Self::default()
         };
         for slot in &mut upper.slots {
             slot.end -= start as u32;
         }
+        upper.calibrate();
+        self.calibrate();
         self.shrink();
         upper
     }
