@@ -3,7 +3,7 @@
 use synod_host::{Call, Merger};
 
 use super::command::{Command, Condition};
-use super::operation::{Mode, Parsed, take_field};
+use super::operation::{Mode, only_command, take_field};
 
 /// Lets a [`Client`](synod_host::Client) send its concurrent calls as one pipeline. Set it as the
 /// client's [`merger`](synod_host::ClientSettings::merger).
@@ -27,21 +27,16 @@ enum Group {
 impl Merger for CommandMerger {
     fn group(&self, call: &Call) -> Option<u8> {
         let is_write = matches!(call, Call::Write(_));
-        let group = match &Parsed::decode(call.operation())?.commands[..] {
-            [Command::Get { .. } | Command::Exists { .. }] if !is_write => Group::Reads,
-            [Command::Delete { .. }] if is_write => Group::Deletions,
-            [
-                Command::Increment { .. }
-                | Command::Append { .. }
-                | Command::Set {
-                    condition:
-                        Condition::Always
-                        | Condition::Absent
-                        | Condition::Present
-                        | Condition::Equals(_),
-                    ..
-                },
-            ] if is_write => Group::Updates,
+        let group = match only_command(call.operation())? {
+            Command::Get { .. } | Command::Exists { .. } if !is_write => Group::Reads,
+            Command::Delete { .. } if is_write => Group::Deletions,
+            Command::Increment { .. }
+            | Command::Append { .. }
+            | Command::Set {
+                condition:
+                    Condition::Always | Condition::Absent | Condition::Present | Condition::Equals(_),
+                ..
+            } if is_write => Group::Updates,
             _ => return None,
         };
         Some(group as u8)

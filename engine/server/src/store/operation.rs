@@ -347,6 +347,15 @@ pub(super) fn commands_of(operation: &[u8]) -> impl Iterator<Item = Command<'_>>
     std::iter::from_fn(move || take_command(*rest.split_off_first()?, &mut rest))
 }
 
+/// Returns the command of a pipeline or a transaction that has exactly one.
+pub(super) fn only_command(operation: &[u8]) -> Option<Command<'_>> {
+    let [0 | 1, kind, rest @ ..] = operation else {
+        return None;
+    };
+    let mut rest = rest;
+    take_command(*kind, &mut rest).filter(|_| rest.is_empty())
+}
+
 /// Whether a pipeline or a transaction has a command that needs Lua.
 pub(crate) fn has_script(operation: &[u8]) -> bool {
     commands_of(operation).any(|it| matches!(it, Command::Eval { .. } | Command::LoadScript { .. }))
