@@ -14,6 +14,9 @@ use crate::world::counters::Milestone;
 /// they would report the accepts that a repair discards as lost.
 const CHECKS_NEEDING_REPAIR_EVENTS: [&str; 2] = ["promises", "proposals"];
 
+/// The longest run whose re-run is recorded. A recorded event takes about 600 bytes, and a worker's memory is limited.
+const RECORDED_EVENTS_MAX: u64 = 500_000;
+
 /// Executes `spec` again, and returns a failure message if the outcome differs from `first`.
 pub(super) fn mismatch(
     spec: &RunSpec,
@@ -30,7 +33,7 @@ pub(super) fn mismatch(
         spec.jury.without(&CHECKS_NEEDING_REPAIR_EVENTS, checks())
     };
     let record = match spec.record {
-        Recording::Nothing => Recording::Story,
+        Recording::Nothing if first.record.events <= RECORDED_EVENTS_MAX => Recording::Story,
         _ => Recording::Nothing,
     };
     let second = execute(&RunSpec {
@@ -40,8 +43,13 @@ pub(super) fn mismatch(
         ..spec.clone()
     });
     let difference = first_difference(first, &second, probe == spec.probe)?;
+    let toggled = if record == spec.record {
+        ""
+    } else {
+        "recording toggled and "
+    };
     Some(format!(
-        "the run is not deterministic: {difference} in a re-run with recording toggled and \
+        "the run is not deterministic: {difference} in a re-run with {toggled}\
          instrumentation level {probe:?} instead of {:?}{}",
         spec.probe,
         divergence(&spec, execute).unwrap_or_default()
