@@ -278,7 +278,11 @@ impl<T> ClientCore<T> {
         self.merging.flush();
         self.start_outgoing(now);
         while let Some((_, id)) = self.next_expiry().filter(|(expires, _)| *expires <= now) {
+            let route = self.pending.get(id).map(Pending::route);
             self.fail(id, Cause::TimedOut);
+            if let Some(route) = route.filter(|it| self.routes[*it].has_outlasted_a_call(now)) {
+                self.change_target(now, route, None);
+            }
         }
         if let Some((tag, result)) = self.merging.next_completed() {
             return Some(ClientAction::Complete(tag, result));

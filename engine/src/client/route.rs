@@ -88,6 +88,13 @@ impl Route {
         now - self.progress_at >= self.attempt_timeout()
     }
 
+    /// Whether the route has waited for its target for the whole timeout of a call. An attempt's timeout can be
+    /// longer than that, and then never expires if the calls come one at a time.
+    pub(super) fn has_outlasted_a_call(&self, now: Mono) -> bool {
+        let is_waiting = !self.unsent.is_empty() || !self.sent.is_empty();
+        is_waiting && now - self.progress_at >= self.options.timeout
+    }
+
     /// Moves to `hint`, or else to the next member. Returns the attempts at the old target, newest
     /// first.
     pub(super) fn change_target(

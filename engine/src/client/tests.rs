@@ -271,3 +271,18 @@ fn full_disks_end_a_write_unless_an_attempt_may_still_take_effect() {
     assert!(driver.sent().is_empty());
     assert_eq!(driver.ended, [(0, Err(CallError::Failed(Cause::NoSpace)))]);
 }
+
+#[test]
+fn calls_that_expire_before_their_attempts_still_leave_a_silent_node() {
+    let mut driver = Driver::new();
+    let options = ClientOptions {
+        timeout: Span::from_millis(200),
+        ..ClientOptions::default()
+    };
+    driver.client = ClientCore::new(options, NodeSet::from_iter([R1, R2, R3]), R1);
+    for node in [R1, R2, R3] {
+        driver.client.submit(driver.now, Call::Read([1].into()), 0);
+        assert_eq!(driver.only().0, node);
+        assert_eq!(driver.error_after(None), CallError::Failed(Cause::TimedOut));
+    }
+}
