@@ -11,6 +11,10 @@ use crate::ids::{Ballot, Incarnation, Slot};
 /// Fixed: it is part of a stored format.
 pub(crate) const MAX_BOOTS: usize = 7;
 
+/// The most recent past boots, which a history keeps even if they made no progress.
+/// Fixed: an old copy is recognised by its own boots only while its history has them.
+const KEPT_PAST_BOOTS: usize = 3;
+
 /// How much a disk durably holds. Neither field decreases during a boot.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Progress {
@@ -71,7 +75,7 @@ impl BootHistory {
 
     /// Returns the history of the next boot `id`, which has `found` this progress on the disk.
     ///
-    /// Boots without progress are forgotten first, so a crash loop does not erase the evidence.
+    /// Earlier boots without progress are forgotten first, so a crash loop does not erase the progress of the copy.
     pub(crate) fn followed_by(mut self, id: BootId, found: Progress) -> Self {
         self.past.push(Boot {
             id: self.current.id,
@@ -79,7 +83,8 @@ impl BootHistory {
         });
         if self.past.len() == MAX_BOOTS {
             let is_idle = |at: &usize| self.past[at - 1].progress.covers(self.past[*at].progress);
-            let forgotten = (1..self.past.len()).find(is_idle).unwrap_or(0);
+            let mut earlier = 1..self.past.len() - KEPT_PAST_BOOTS;
+            let forgotten = earlier.find(is_idle).unwrap_or(0);
             self.past.remove(forgotten);
         }
         Self {
@@ -151,6 +156,15 @@ mod tests {
     fn crash_loop_does_not_hide_a_copy() {
         let boots: Vec<_> = (1..100).map(|number| boot(number, 7, 5, 10)).collect();
         assert!(history(&boots).lacks(boot(20, 8, 5, 11)));
+    }
+
+    #[test]
+    fn copy_with_a_full_history_lacks_an_idle_boot_during_four_boots() {
+        for boots in 1..=4 {
+            let numbers = 1..=10 + boots;
+            let copy: Vec<_> = numbers.map(|it| boot(it, 7, 5, it.min(10))).collect();
+            assert!(history(&copy).lacks(boot(11, 8, 5, 10)), "{boots} boots");
+        }
     }
 
     proptest! {
