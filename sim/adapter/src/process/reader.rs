@@ -251,7 +251,8 @@ pub trait Reader: Sync {
 
     /// Returns the [kind](Self::kinds) of message by which a replica tells a peer of its current
     /// boot, if the engine refuses old copies of a disk. At the newest cluster version, the peer must
-    /// store the boot at once, and from then on refuse every copy that was taken before that boot.
+    /// store the boot at once, and from then on refuse every copy that was taken before that boot. The
+    /// simulator starts such a copy at most four times.
     fn boot_announcement(&self) -> Option<&'static str> {
         None
     }

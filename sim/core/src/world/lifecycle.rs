@@ -34,6 +34,9 @@ use crate::watchdog;
 const RECOVERY_OPERATIONS: u64 = 40;
 /// The pause before the restart of a new member that keeps exiting doubles at most this often.
 const RESTART_DOUBLINGS_MAX: u8 = 3;
+/// The boots of a copy that the peers must refuse. A disk cannot remember every boot, so after a long crash loop no
+/// engine can tell that a boot of the original is not its own.
+const OLD_COPY_BOOTS_MAX: u8 = 4;
 
 /// The purpose for which a disk is formatted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,6 +76,14 @@ impl<'o> Lifecycle<'_, 'o> {
             State::Down | State::Halted { damaged: false }
         );
         if machine.banished || !can_start {
+            return None;
+        }
+        let view = self.membership.view_mut(node);
+        view.copy_boots = view.copy_boots.saturating_add(view.has_known_copy.into());
+        if view.copy_boots > OLD_COPY_BOOTS_MAX {
+            (machine.state, machine.gave_up) = (State::Halted { damaged: true }, true);
+            let detail = format_args!("gives up the old copy after {OLD_COPY_BOOTS_MAX} boots");
+            self.ctx.trace(node, "operator", detail);
             return None;
         }
         if let Some(durability) = &mut self.trackers.durability {

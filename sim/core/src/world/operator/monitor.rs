@@ -38,6 +38,8 @@ pub(in crate::world) struct ReplicaView {
     pub boots: KnownBoots,
     /// Whether the disk is an old copy that the peers must refuse.
     pub has_known_copy: bool,
+    /// The boots of that copy.
+    pub copy_boots: u8,
 }
 
 impl ReplicaView {
@@ -127,6 +129,7 @@ impl MembershipMonitor {
         *view = ReplicaView {
             remembered: view.remembered,
             has_known_copy: view.has_known_copy,
+            copy_boots: view.copy_boots,
             boots: std::mem::take(&mut view.boots).durable(),
             ..ReplicaView::default()
         };

@@ -49,7 +49,7 @@ static TABLE: Table = Table::new(
             /// newest version (see `cluster.raise-version`), the replica has restarted
             /// since the copy was taken, and every other
             /// voter has stored that boot. The engine must declare `Reader::boot_announcement`,
-            /// or its server file `refuses-old-copies`.
+            /// or its server file `refuses-old-copies`. Such a copy gets at most four boots.
             ///
             /// Default: the copy is always restored
             "detectable": ValueKind::Flag;
