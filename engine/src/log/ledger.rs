@@ -151,6 +151,11 @@ impl Ledger {
         self.limit_bytes = self.limit_bytes.map(|it| (it - old).saturating_add(bytes));
     }
 
+    /// Whether the files are assumed to take space that they may not take, because a length is unknown.
+    pub(crate) const fn has_unknown_bytes(&self) -> bool {
+        self.unknown_bytes > 0
+    }
+
     /// Whether a configured budget keeps the node from space that the disk may have.
     pub(crate) fn is_bound_by_limit(&self) -> bool {
         self.limit_bytes.is_some() && !self.ballast.is_refused()

@@ -80,7 +80,7 @@ fn wanted_loan(state: u64, needs: LogNeeds, is_stuck: bool, ledger: &Ledger) -> 
     if loan > 0 {
         let is_needed = !has_space || Some(state) > configured_room(needs, ledger);
         if is_needed { loan } else { 0 }
-    } else if is_stuck && !has_space && ledger.is_bound_by_limit() {
+    } else if is_stuck && !has_space && ledger.is_bound_by_limit() && !ledger.has_unknown_bytes() {
         ledger.held_bytes().0 + formula.budget_for(state + needs.blocked_bytes.unwrap_or(0))
     } else {
         0
