@@ -56,6 +56,8 @@ pub(super) struct File {
     media_length: u64,
     /// The version of the visible length, if the next fsync covers the length.
     length_dirty: Option<Version>,
+    /// The length of `sectors` before the truncations that a power loss can undo.
+    untruncated_sectors: usize,
     /// Sorted by sector index.
     unsynced: Vec<UnsyncedSector>,
     /// The sectors that the latest fsync wrote, plus those that have since survived a power loss.
@@ -227,6 +229,7 @@ impl File {
                 let new = patched(content, within, &ZEROS[within..]);
                 self.put(last, new, stamp);
             }
+            self.untruncated_sectors = self.untruncated_sectors.max(self.sectors.len());
             self.drop_from(sectors_in(length));
             self.length = length;
         }
@@ -260,7 +263,9 @@ impl File {
                 self.truncate_durable(length);
             }
             self.media_length = length;
-            self.length_dirty.take_if(|due| *due == stamp);
+            if self.length_dirty.take_if(|due| *due == stamp).is_some() {
+                self.untruncated_sectors = 0;
+            }
         }
         if !cover.sectors.is_empty() {
             self.newest = cover.sectors.iter().map(|one| one.sector).collect();
@@ -427,6 +432,11 @@ impl File {
             }
         }
         report.torn_writes += count_torn_writes(&mut writes);
+        // Sectors of zeros have no entry in `unsynced`, but take their space again.
+        let untruncated = std::mem::take(&mut self.untruncated_sectors);
+        if !keeps_length && untruncated > self.sectors.len() {
+            self.sectors.resize(untruncated, None);
+        }
         self.sectors
             .truncate(usize::try_from(sectors_in(length)).expect("a file fits in memory"));
         let (last, within) = split_offset(length);
