@@ -34,7 +34,7 @@ jobs:
       - name: Fuzz each target for five minutes
         run: |
           mkdir -p fuzz/corpus/{scenario,server_file}
-          cp -r ../scenarios/* fuzz/corpus/scenario
+          find ../scenarios -name '*.toml' -exec cp --backup=numbered {} fuzz/corpus/scenario ';'
           cp --parents subjects/*/server.toml fuzz/corpus/server_file
           status=0
           for target in $(cargo fuzz list); do

@@ -11,6 +11,10 @@ use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
 use crate::confusables;
 use crate::units::Diagnostic;
 
+/// The most problems that an error shows. Each takes a pass over the source, and a file in another format has one
+/// on every line.
+const RENDERED_PROBLEMS_MAX: usize = 50;
+
 /// An error or warning with its location.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Problem {
@@ -317,15 +321,19 @@ impl LoadError {
         &self.problems
     }
 
-    /// Renders the errors, then the warnings, each with its source line underlined.
+    /// Renders the errors, then the warnings, each with its source line underlined. Beyond the first 50, it only counts them.
     #[must_use]
     pub fn render(&self, colour: bool) -> String {
         let errors = self.problems.iter().map(|it| (Level::ERROR, it));
         let warnings = self.warnings.iter().map(|it| (Level::WARNING, it));
-        let rendered: Vec<String> = errors
-            .chain(warnings)
+        let mut all = errors.chain(warnings);
+        let shown = all.by_ref().take(RENDERED_PROBLEMS_MAX);
+        let mut rendered: Vec<String> = shown
             .map(|(level, problem)| render(level, problem, &self.source, colour))
             .collect();
+        if let more @ 1.. = all.count() {
+            rendered.push(format!("... and {more} more"));
+        }
         rendered.join("\n\n")
     }
 }
@@ -428,6 +436,14 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn only_the_first_problems_are_rendered() {
+        let problems = vec![Problem::at(0..1, "wrong", "here", ""); RENDERED_PROBLEMS_MAX + 7];
+        let text = LoadError::new(Source::new("x.toml", "a = 1\n"), problems).to_string();
+        assert_eq!(text.matches("wrong").count(), RENDERED_PROBLEMS_MAX);
+        assert!(text.ends_with("... and 7 more"), "{text}");
+    }
 
     #[test]
     fn set_arguments_have_their_own_spans() {
