@@ -47,6 +47,11 @@ pub fn check(source: &Source) -> Vec<String> {
             continue;
         }
         let mut before = source.tokens[..index].iter().rev();
+        // A generic parameter has no value.
+        let mut previous = before.clone().take(1);
+        if previous.any(|it| is_punct(it, '<') || is_punct(it, ',')) {
+            continue;
+        }
         let doc = before.find(|token| {
             !["pub", "crate", "super"]
                 .iter()
@@ -74,6 +79,7 @@ mod tests {
     fn a_constant_needs_a_limit_or_a_reason() {
         for (text, problems) in [
             ("/// The most reads.\npub const MAX: usize = 8;", 1),
+            ("fn f<const A: usize, const B: usize>() {}", 0),
             (
                 "/// Fixed: it is stored.\npub(crate) const MAX: usize = 8; const MIN: u32 = 1;",
                 1,
