@@ -144,6 +144,13 @@ impl Deref for DataDir {
     }
 }
 
+impl Drop for DataDir {
+    fn drop(&mut self) {
+        // A child that another thread is starting has a copy of the descriptor, which keeps the lock.
+        let _ = self.handle().unlock();
+    }
+}
+
 impl DataDir {
     pub(crate) fn lock(path: &Path) -> Result<Self, HostError> {
         let dir = open(path)?;
@@ -221,6 +228,15 @@ mod tests {
 
     const CLUSTER: &str =
         "id = '00000000000000ab'\nsecret = '0123456789abcdef'\nsessions = 9\nfounders = ['a:1']\n";
+
+    #[test]
+    fn a_copy_of_the_descriptor_does_not_keep_the_lock() {
+        let root = tempfile::tempdir().unwrap();
+        let dir = DataDir::lock(root.path()).unwrap();
+        let _in_a_child = dir.handle().try_clone().unwrap();
+        drop(dir);
+        DataDir::lock(root.path()).unwrap();
+    }
 
     #[test]
     fn files_of_format_1_open_and_errors_never_show_the_secret() {

@@ -294,7 +294,17 @@ pub struct ResultFolder {
     is_resuming: bool,
     /// The lock that keeps other processes from writing or pruning the folder. `None` if the system
     /// cannot lock folders.
-    _lock: Option<File>,
+    _lock: Option<FolderLock>,
+}
+
+/// A lock from [`lock_folder`], which ends when this is dropped.
+struct FolderLock(File);
+
+impl Drop for FolderLock {
+    fn drop(&mut self) {
+        // A child that another thread is starting has a copy of the descriptor, which keeps the lock.
+        let _ = self.0.unlock();
+    }
 }
 
 impl ResultFolder {
@@ -366,7 +376,7 @@ impl ResultFolder {
         write_atomically(&path.join(RUN_INFO_FILE), text)?;
         Ok(Self {
             path: path.to_owned(),
-            _lock: lock,
+            _lock: lock.map(FolderLock),
             results: BufWriter::new(results),
             is_resuming: false,
         })
@@ -409,7 +419,7 @@ impl ResultFolder {
             path: path.to_owned(),
             results: BufWriter::new(File::create(beside)?),
             is_resuming: true,
-            _lock: lock,
+            _lock: lock.map(FolderLock),
         })
     }
 

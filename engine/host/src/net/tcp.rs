@@ -1,6 +1,7 @@
 //! The TCP transport.
 
 use std::io;
+use std::net::Shutdown;
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
@@ -81,6 +82,14 @@ struct TcpAcceptor {
     has_slow_readers: bool,
 }
 
+impl Drop for TcpAcceptor {
+    fn drop(&mut self) {
+        // A child that another thread is starting has a copy of the descriptor, which keeps the port.
+        // Linux ends the listening for all copies. Other systems may refuse the call.
+        let _ = SockRef::from(&self.socket).shutdown(Shutdown::Read);
+    }
+}
+
 impl Listener for TcpAcceptor {
     fn address(&self) -> Address {
         self.address.clone()
@@ -118,4 +127,23 @@ fn configure(socket: &TcpStream, has_slow_readers: bool) -> io::Result<()> {
             .with_time(KEEPALIVE)
             .with_interval(KEEPALIVE),
     )
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_copy_of_the_descriptor_does_not_keep_listening() {
+        let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = Address::from(socket.local_addr().unwrap());
+        let in_a_child = SockRef::from(&socket).try_clone().unwrap();
+        drop(TcpAcceptor {
+            socket,
+            address,
+            tls: None,
+            has_slow_readers: false,
+        });
+        assert!(!in_a_child.is_listener().unwrap());
+    }
 }

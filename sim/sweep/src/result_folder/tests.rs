@@ -167,3 +167,13 @@ fn a_users_own_index_page_is_kept_and_does_not_stop_a_sweep() {
     fs::write(&index, "<title>Synod: passed").expect("the write succeeds");
     assert_eq!(overview_file(path), index);
 }
+
+#[cfg(unix)]
+#[test]
+fn a_copy_of_the_descriptor_does_not_keep_the_lock() {
+    let place = tempfile::tempdir().unwrap();
+    let lock = FolderLock(lock_folder(place.path()).unwrap().unwrap());
+    let _in_a_child = lock.0.try_clone().unwrap();
+    drop(lock);
+    assert!(lock_folder(place.path()).unwrap().is_some());
+}
