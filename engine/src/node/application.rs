@@ -80,7 +80,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// The leader serves until the target has nearly caught up. It then answers new commands with `Busy`,
     /// commits those that it has taken, and tells the target to campaign. After
     /// [`transfer_timeout`](crate::options::Options::transfer_timeout), it takes commands again.
-    /// [`Notification::TransferEnded`](crate::notification::Notification::TransferEnded) gives the
+    /// [`Notification::TransferEnded`] gives the
     /// outcome. Repeating the call during the transfer changes nothing.
     ///
     /// # Errors
