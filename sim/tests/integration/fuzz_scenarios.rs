@@ -140,7 +140,10 @@ fn read(text: &str, names: &Names, seed: u64) -> Option<Plan> {
         Ok(scenario) => scenario,
         Err(error) => {
             assert!(!error.problems().is_empty());
-            for message in error.to_string().split("\n\n") {
+            // A long list ends with the number of the problems that it omits.
+            let rendered = error.to_string();
+            let messages = rendered.split("\n\n");
+            for message in messages.filter(|it| !it.starts_with("... and ")) {
                 assert!(
                     has_location(message),
                     "error without a location:\n{message}\ninput:\n{text}"
