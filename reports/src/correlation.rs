@@ -9,7 +9,6 @@ use crate::Family;
 use crate::aliases::COUNTERS;
 use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
-use crate::fingerprint::fingerprint_of_run;
 use crate::record::{RunRecord, Verdict};
 
 /// A feature of all failing runs is reported if at most this percentage of passing runs have it.
@@ -104,7 +103,7 @@ impl CorrelationTally {
         if !record.verdict.is_failure() && record.verdict != Verdict::Nondeterministic {
             return;
         }
-        let name = fingerprint_of_run(record);
+        let name = record.fingerprint().to_owned();
         let known = self.failing.iter().position(|(known, _)| *known == name);
         let place = known.unwrap_or_else(|| {
             self.failing.push((name, FailingRuns::default()));
@@ -223,9 +222,8 @@ mod tests {
         let run = |seed: u64, fails: bool, faults: &[&str]| {
             let mut line = line("safety/x", seed);
             if fails {
-                line.record.verdict = Verdict::Safety;
-                line.record.check = Some("agreement".to_owned());
-                line.record.message = Some(format!("slot {seed}"));
+                line.record
+                    .fail(Verdict::Safety, "agreement", &format!("slot {seed}"));
             }
             line.record.milestones = BTreeMap::new();
             let faults = faults.iter().map(|kind| ((*kind).to_owned(), 1));

@@ -5,11 +5,10 @@
 //! Otherwise it is the message. Users store fingerprints in `--known` files and issue trackers, so
 //! the computation must never change.
 //!
-//! An unmet expectation is a statement of one scenario, so [`fingerprint_of_run`] also hashes that
+//! An unmet expectation is a statement of one scenario, so [`RunRecord::identify`] also hashes that
 //! scenario's name.
 //!
-//! A result record cannot gain a field, so a message that differs from its identity carries the
-//! hash in a tag at its end.
+//! [`RunRecord::identify`]: crate::record::RunRecord::identify
 
 mod reworded;
 
@@ -17,10 +16,6 @@ use std::collections::BTreeSet;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::record::{RunRecord, Verdict};
-use crate::tally::check_and_message;
-
-#[doc(hidden)]
 pub use self::reworded::released_template;
 
 /// The prefix of a failure message from a run with faults outside the fault model of the system
@@ -38,36 +33,6 @@ pub fn with_note(message: String, note: Option<String>) -> String {
     }
 }
 
-pub(crate) const TAG: &str = " [synod-fingerprint: ";
-
-/// Returns `message`, tagged if necessary so that it has the fingerprint of `identity`.
-#[doc(hidden)]
-#[must_use]
-pub fn with_fingerprint_of(check: &str, message: String, identity: &str) -> String {
-    if message == identity {
-        return message;
-    }
-    format!("{message}{TAG}{:08x}]", hash(check, identity))
-}
-
-/// Returns `message` without the tag that fixes its fingerprint, for a reader.
-#[must_use]
-pub fn untagged(message: &str) -> String {
-    let tagged = message.rsplit_once(TAG);
-    match tagged.and_then(|(text, rest)| Some((text, rest.split_once(']')?.1))) {
-        Some((text, rest)) => format!("{text}{rest}"),
-        None => message.to_owned(),
-    }
-}
-
-/// Returns the hash in the tag of `message`, if it has one.
-fn tagged_hash(message: &str) -> Option<u64> {
-    let (digits, _) = message.rsplit_once(TAG)?.1.split_once(']')?;
-    u64::from_str_radix(digits, 16)
-        .ok()
-        .filter(|_| digits.len() == 8)
-}
-
 fn hash(check: &str, identity: &str) -> u64 {
     let identity = reworded::released_wording(identity);
     let (text, site) = split_site(&identity);
@@ -78,7 +43,12 @@ fn hash(check: &str, identity: &str) -> u64 {
 /// Returns the fingerprint of a failure: the check's name and eight hexadecimal digits. It is safe
 /// to use as a directory name.
 #[must_use]
-pub fn fingerprint(check: &str, message: &str) -> String {
+pub fn fingerprint(check: &str, identity: &str) -> String {
+    with_hash(check, &format!("{:08x}", hash(check, identity)))
+}
+
+/// Joins the parts of a fingerprint.
+pub(crate) fn with_hash(check: &str, hash: &str) -> String {
     let name: String = check
         .chars()
         .map(|c| {
@@ -90,25 +60,10 @@ pub fn fingerprint(check: &str, message: &str) -> String {
         })
         .take(40)
         .collect();
-    format!(
-        "{}-{:08x}",
-        if name.is_empty() { "failure" } else { &name },
-        tagged_hash(message).unwrap_or_else(|| hash(check, message))
-    )
+    format!("{}-{hash}", if name.is_empty() { "failure" } else { &name })
 }
 
-/// Returns the fingerprint under which a sweep reports the failure of a run.
-#[must_use]
-pub fn fingerprint_of_run(record: &RunRecord) -> String {
-    let (check, message) = check_and_message(record);
-    let unscoped = fingerprint(check, message);
-    match record.verdict {
-        Verdict::Expectation => scoped(&unscoped, &record.scenario),
-        _ => unscoped,
-    }
-}
-
-/// Makes a fingerprint specific to `scenario`. Releases up to 0.1.2 reported the `unscoped` one.
+/// Makes a fingerprint specific to `scenario`. Stored known failures may name the `unscoped` one.
 pub fn scoped(unscoped: &str, scenario: &str) -> String {
     let check = unscoped
         .rsplit_once('-')
@@ -245,20 +200,12 @@ fn portable_site(site: &str) -> &str {
 #[must_use]
 pub fn split_site(message: &str) -> (&str, Option<&str>) {
     let split = || {
-        let message = message.rsplit_once(TAG).map_or(message, |(text, _)| text);
         let (text, place) = message.trim_end().strip_suffix(')')?.rsplit_once(" (")?;
         let (file, line) = place.rsplit_once(':')?;
         let number = !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit());
         (number && file.ends_with(".rs") && !file.contains(' ')).then_some((text, place))
     };
     split().map_or((message, None), |(text, place)| (text, Some(place)))
-}
-
-/// Tags `message` so that it has `fingerprint`, which must be one of its check.
-#[must_use]
-pub fn with_fingerprint(message: &str, fingerprint: &str) -> String {
-    let hash = fingerprint.rsplit('-').next().unwrap_or_default();
-    format!("{message}{}{hash}]", TAG)
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 //! An annotation is a line that a step prints (see "Workflow commands for GitHub Actions").
 
 use crate::aliases::{CHECKS, run_name};
-use crate::fingerprint::untagged;
 use crate::summary::{Failure, Summary};
 use crate::text::vacuity;
 use crate::verdict::SweepVerdict;
@@ -57,7 +56,7 @@ pub fn annotations(
 fn title_and_message(failure: &Failure) -> String {
     let title = property(&run_name(&failure.scenario, failure.seed));
     let check = CHECKS.shown(&failure.check);
-    let message = data(&format!("{check}: {}", untagged(&failure.message)));
+    let message = data(&format!("{check}: {}", &failure.message));
     format!("title={title}::{message}")
 }
 

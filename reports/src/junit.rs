@@ -11,7 +11,6 @@ use std::fmt::Write as _;
 
 use crate::aliases::{CHECKS, SCENARIOS};
 use crate::escape::escape;
-use crate::fingerprint::untagged;
 use crate::overview::RunSeries;
 use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
@@ -119,7 +118,7 @@ pub fn render(
                     cases,
                     ">\n      <{element} type=\"{}\" message=\"{}\">{}</{element}>\n    </testcase>",
                     escape(&first.check),
-                    escape(&untagged(&first.message)),
+                    escape(&first.message),
                     // Newlines need escaping only in attributes.
                     escape(&text).replace("&#10;", "\n")
                 );
@@ -249,7 +248,7 @@ fn outcome<'a>(
                 CHECKS.shown(&failure.check),
                 runs,
                 count(totals.runs, "run"),
-                untagged(&failure.message),
+                &failure.message,
                 again.replay_command(failure)
             )
         })
@@ -298,6 +297,7 @@ mod tests {
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 2,
+            pattern: None,
         }];
         let again = super::ReplayCommand {
             program: "synod".to_owned(),

@@ -25,6 +25,40 @@ pub struct KnownFailure {
     /// The number of runs that failed in this way.
     #[serde(default)]
     pub runs: u64,
+    /// The `log` or `message` of the entry. If present, `fingerprint` is [`Pattern::fingerprint`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pattern: Option<Pattern>,
+}
+
+/// A regular expression that limits a known failure. A run that has it gets a fingerprint of its own,
+/// and the entry matches only that one. The other runs stay a separate failure.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Pattern {
+    /// The fingerprint that the user wrote.
+    pub general: String,
+    /// The text in which the expression is searched.
+    pub searched: Searched,
+    /// The expression. An invalid one, from an edited `run.json`, matches nothing.
+    pub regex: String,
+}
+
+/// The lines of a run's event log, or its failure message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "the type's comment names both")]
+pub enum Searched {
+    Log,
+    Message,
+}
+
+impl Pattern {
+    /// Returns the fingerprint of the runs that have the pattern.
+    #[must_use]
+    pub fn fingerprint(&self) -> String {
+        scoped(&self.general, &self.regex)
+    }
 }
 
 /// Returns whether `text` is a fingerprint and not a check's name, that is, ends in a hash.
@@ -51,7 +85,7 @@ impl KnownFailure {
             && (is_same || check == Some(&self.fingerprint))
     }
 
-    /// Returns whether the entry names an unmet expectation of `scenario` as releases up to 0.1.2 did.
+    /// Returns whether the entry names an unmet expectation of `scenario` by its unscoped fingerprint.
     fn is_unscoped_form_of(&self, fingerprint: &str, scenario: &str) -> bool {
         scoped(&self.fingerprint, scenario) == fingerprint
     }
@@ -61,7 +95,7 @@ impl KnownFailure {
     pub(crate) fn ambiguities(&self, failures: &[Failure]) -> impl Iterator<Item = String> {
         let is_ambiguous = |it: &&Failure| {
             self.scenarios.is_empty()
-                && !self.reason.contains(KNOWN_RULE_START)
+                && self.pattern.is_none()
                 && self.is_unscoped_form_of(&it.fingerprint, &it.scenario)
         };
         failures.iter().filter(is_ambiguous).map(|failure| {
@@ -84,7 +118,15 @@ impl KnownFailure {
             reason,
             until,
             runs,
+            pattern,
         } = self;
+        let limit = pattern.as_ref().map_or(String::new(), |it| {
+            let phrase = match it.searched {
+                Searched::Log => "that log",
+                Searched::Message => "whose message has",
+            };
+            format!(" [the runs of {} {phrase}: {}]", it.general, it.regex)
+        });
         let occurrences = match runs {
             0 => "no run".to_owned(),
             1 => "1 run".to_owned(),
@@ -102,13 +144,10 @@ impl KnownFailure {
         };
         format!(
             "known failure, tolerated until {until}, occurred in {occurrences}: \
-             {fingerprint}{place}{exception}: {reason}"
+             {fingerprint}{place}{exception}: {reason}{limit}"
         )
     }
 }
-
-/// Starts the end of the stored reason of a known failure that has a `log` or a `message`.
-pub const KNOWN_RULE_START: &str = " [the runs of ";
 
 #[cfg(test)]
 pub(crate) mod tests {
@@ -121,6 +160,7 @@ pub(crate) mod tests {
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 0,
+            pattern: None,
         }
     }
 

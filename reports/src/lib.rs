@@ -16,8 +16,7 @@
 //! let mut tally = Tally::new();
 //! for (seed, slot) in [(1, 4), (2, 17)] {
 //!     let mut record = RunRecord::blank("safety/example", seed, Verdict::Safety);
-//!     record.check = Some("agreement".to_owned());
-//!     record.message = Some(format!("two values are committed in slot {slot}"));
+//!     record.fail(Verdict::Safety, "agreement", &format!("slot {slot} has two values"));
 //!     tally.add(&ResultLine::new(record));
 //! }
 //! let summary = tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
@@ -64,7 +63,7 @@ pub mod markdown;
 mod markdown_escape;
 pub mod markers;
 pub mod measurement;
-mod message_reader;
+pub mod message_reader;
 pub mod overview;
 pub mod page;
 pub mod reach;
@@ -83,9 +82,7 @@ pub mod warnings;
 
 pub use failure::{FailureDetails, MissingWrite, WriteFate};
 pub use family::Family;
-pub use fingerprint::with_fingerprint;
 pub use fingerprint::without_values;
-pub use known::KNOWN_RULE_START;
 pub use warnings::COMPACTED_UNREAD;
 
 pub use fault_entry::FaultEntry;

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::message_reader::recover_fingerprint;
 use crate::record::RunRecord;
 
 /// The result of one run. It does not depend on the clock, the machine or the order of execution,
@@ -70,7 +71,9 @@ impl ResultLine {
     /// # Errors
     /// Fails if `text` is not a valid line of `results.jsonl`.
     pub fn from_json(text: &str) -> Result<Self, serde_json::Error> {
-        serde_json::from_str(text)
+        let mut line: Self = serde_json::from_str(text)?;
+        recover_fingerprint(&mut line.record);
+        Ok(line)
     }
 }
 
@@ -126,9 +129,7 @@ pub(crate) mod tests {
     impl ResultLine {
         /// Returns this run with `verdict`, as reported by `check`.
         pub(crate) fn ending_in(mut self, verdict: Verdict, check: &str, message: &str) -> Self {
-            self.record.verdict = verdict;
-            self.record.check = Some(check.to_owned());
-            self.record.message = Some(message.to_owned());
+            self.record.fail(verdict, check, message);
             self
         }
     }

@@ -2,7 +2,6 @@
 //! [`overview`](crate::overview) has the details.
 
 use crate::aliases::{CHECKS, run_name};
-use crate::fingerprint::untagged;
 use crate::markdown_escape::{markdown_text, shortened};
 use crate::summary::{Failure, Summary};
 use crate::table::{self, count, duration, grouped, rounded};
@@ -93,7 +92,7 @@ fn row(failure: &Failure) -> Vec<String> {
         clipped(CHECKS.shown(&failure.check)),
         grouped(failure.count),
         clipped(&run_name(&failure.scenario, failure.seed)),
-        clipped(&untagged(&failure.message)),
+        clipped(&failure.message),
         clipped(&failure.fingerprint),
     ]
 }
@@ -180,6 +179,7 @@ mod tests {
             reason: evil(),
             until: evil(),
             runs: 0,
+            pattern: None,
         }];
         summary.vacuous = vec![vacuity_of("fault", "kill", Some(&evil()), 200)];
         summary.scenarios.insert(evil(), Default::default());

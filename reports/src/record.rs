@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fingerprint::{fingerprint, scoped};
+
 /// How a run ended.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -220,6 +222,9 @@ pub struct RunRecord {
     /// The human-readable failure message.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub message: Option<String>,
+    /// The check's name and a hash that the runs with the same failure share. Present if `check` is.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub fingerprint: Option<String>,
     /// The trace digest, 16 hexadecimal digits.
     pub digest: String,
     /// The number of events, excluding audit forks.
@@ -287,6 +292,7 @@ impl RunRecord {
             verdict,
             check: None,
             message: None,
+            fingerprint: None,
             digest: NO_DIGEST.to_owned(),
             events: 0,
             messages_delivered: 0,
@@ -307,5 +313,39 @@ impl RunRecord {
             unmatched: Vec::new(),
             bug: None,
         }
+    }
+
+    /// Ends the run in a failure that its `message` identifies.
+    pub fn fail(&mut self, verdict: Verdict, check: &str, message: &str) {
+        self.verdict = verdict;
+        self.check = Some(check.to_owned());
+        self.message = Some(message.to_owned());
+        self.identify(fingerprint(check, message));
+    }
+
+    /// Sets the fingerprint. That of an unmet expectation is made specific to the scenario.
+    pub fn identify(&mut self, fingerprint: String) {
+        self.fingerprint = Some(match self.verdict {
+            Verdict::Expectation => scoped(&fingerprint, &self.scenario),
+            _ => fingerprint,
+        });
+    }
+
+    /// Returns the check that failed, or else the verdict's name.
+    #[must_use]
+    pub fn check(&self) -> &str {
+        self.check.as_deref().unwrap_or(self.verdict.name())
+    }
+
+    /// Returns the failure message, which is empty if no check failed.
+    #[must_use]
+    pub fn message(&self) -> &str {
+        self.message.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the fingerprint, or the verdict's name if no check failed.
+    #[must_use]
+    pub fn fingerprint(&self) -> &str {
+        self.fingerprint.as_deref().unwrap_or(self.verdict.name())
     }
 }

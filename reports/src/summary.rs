@@ -82,6 +82,7 @@ pub struct Failure {
     /// The check that failed.
     pub check: String,
     /// The first run's failure message.
+    #[serde(deserialize_with = "crate::message_reader::untagged")]
     pub message: String,
     /// The first run's scenario.
     pub scenario: String,
@@ -300,6 +301,7 @@ pub struct Summary {
     pub failures: Vec<Failure>,
     /// The known failures, which do not fail the sweep. Those that did not occur are listed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "crate::message_reader::known_failures")]
     pub known: Vec<KnownFailure>,
     /// The distinct reasons for inconclusive runs, in order of first occurrence.
     #[serde(default)]

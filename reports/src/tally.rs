@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::counts::entry;
 use crate::coverage::CoverageTally;
 use crate::fault_entry::FaultEntry;
-use crate::fingerprint::{fingerprint, fingerprint_of_run, scoped};
+use crate::fingerprint::{fingerprint, scoped};
 use crate::interval::upper95;
 use crate::known::KnownFailure;
 use crate::latency::LatencyHistogram;
@@ -205,7 +205,7 @@ impl Tally {
         if !BENIGN.contains(&record.verdict) {
             *totals
                 .failures
-                .entry(fingerprint_of_run(record))
+                .entry(record.fingerprint().to_owned())
                 .or_default() += 1;
         }
         if let Some(occurred) = line.expected {
@@ -477,26 +477,16 @@ pub(crate) fn count_failure<'f>(
 /// Returns a group for this run's failure, with a count of zero.
 #[must_use]
 pub fn failure_of(record: &RunRecord) -> Failure {
-    let (check, message) = check_and_message(record);
     Failure {
-        fingerprint: fingerprint_of_run(record),
+        fingerprint: record.fingerprint().to_owned(),
         class: record.verdict.name().to_owned(),
-        check: check.to_owned(),
-        message: message.to_owned(),
+        check: record.check().to_owned(),
+        message: record.message().to_owned(),
         scenario: record.scenario.clone(),
         seed: record.seed,
         count: 0,
         repro: None,
     }
-}
-
-/// Returns a run's failed check, or else its verdict's name, and its failure message.
-#[must_use]
-pub fn check_and_message(record: &RunRecord) -> (&str, &str) {
-    (
-        record.check.as_deref().unwrap_or(record.verdict.name()),
-        record.message.as_deref().unwrap_or_default(),
-    )
 }
 
 #[cfg(test)]

@@ -45,7 +45,7 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
             run_name(&failure.scenario, failure.seed),
             failure.fingerprint
         ));
-        let message = crate::fingerprint::untagged(&failure.message);
+        let message = &failure.message;
         let shown = message.lines().take(3);
         lines.extend(shown.map(|text| format!("    {}", text.trim_end())));
     }

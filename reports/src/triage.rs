@@ -6,7 +6,6 @@ use serde::Serialize;
 use crate::FailureDetails;
 use crate::aliases::{CHECKS, SCENARIOS};
 use crate::correlation::FailureCorrelations;
-use crate::fingerprint::untagged;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
 };
@@ -87,7 +86,7 @@ pub fn issue(
         seed,
         ..
     } = failure;
-    let message = &untagged(message);
+    let message = message;
     let phrase = |text: &str| markdown_text(&shortened(text, PHRASE_MAX));
     let (marker, scenario) = (marker(fingerprint), SCENARIOS.shown(scenario));
     let mut body = format!(

@@ -3,7 +3,6 @@
 use super::Overview;
 use super::markup::{Limits, block, text};
 use crate::aliases::{CHECKS, SCENARIOS, run_name};
-use crate::fingerprint::untagged;
 use crate::summary::Failure;
 use crate::table::{count, grouped, rounded};
 
@@ -71,7 +70,7 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         rounded(failure.count as f64 * 100.0 / summary.runs.max(1) as f64),
         text(&scenarios(overview, failure)),
         text(&run_name(&failure.scenario, failure.seed)),
-        block("message", &untagged(&failure.message)),
+        block("message", &failure.message),
         fingerprint = text(&failure.fingerprint),
     );
     if let Some(needs) = &files.needs {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::coverage::CoverageTally;
-use crate::fingerprint::untagged;
 use crate::latency::LatencyHistogram;
 use crate::record::{RunRecord, Verdict};
 use crate::summary::Failure;
@@ -77,7 +76,7 @@ impl RunSeries {
             self.excused.push(ExcusedRun {
                 scenario: record.scenario.clone(),
                 seed: record.seed,
-                reason: untagged(record.message.as_deref().unwrap_or_default()),
+                reason: record.message().to_owned(),
             });
         }
     }

@@ -45,9 +45,12 @@ fn assert_small_and_escaped(thousands: u64) {
             );
             let evil = |name: &str| format!("{name}<b>\"'&").repeat(40);
             let record = &mut line.record;
-            record.verdict = [Verdict::Safety, Verdict::Excused][seed as usize % 2];
-            (record.scenario, record.check) = (evil(&letters[..1]), Some(evil(&letters)));
-            record.message = Some(evil(&letters));
+            record.scenario = evil(&letters[..1]);
+            record.fail(
+                [Verdict::Safety, Verdict::Excused][seed as usize % 2],
+                &evil(&letters),
+                &evil(&letters),
+            );
             record
                 .faults
                 .insert(evil(&letters[..letters.len().min(2)]), 1);
@@ -98,8 +101,11 @@ fn each_check_and_assertion_has_its_state() {
             .map(|(name, times)| (name.to_owned(), times))
             .into();
         if seed == 2 {
-            (record.verdict, record.check) = (Verdict::Safety, Some("always".to_owned()));
-            record.message = Some("r1 violated the assertion \"broken\": \"why\"".to_owned());
+            record.fail(
+                Verdict::Safety,
+                "always",
+                "r1 violated the assertion \"broken\": \"why\"",
+            );
         }
         line
     });

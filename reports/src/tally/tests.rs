@@ -333,9 +333,7 @@ fn frequent_expected_failure_is_checked_after_few_runs() {
 
 #[test]
 fn lost_run_is_a_failure_distinct_from_a_panic() {
-    let mut hung = line("a", 1);
-    hung.record.verdict = Verdict::Lost;
-    hung.record.check = Some("hang".to_owned());
+    let hung = line("a", 1).ending_in(Verdict::Lost, "hang", "");
     let summary = summary([line("a", 0), hung]);
     let verdicts = &summary.verdicts;
     assert_eq!(

@@ -10,7 +10,7 @@ pub mod value;
 
 use std::fmt::{self, Formatter};
 
-use synod_reports::fingerprint::{released_template, with_fingerprint_of};
+use synod_reports::fingerprint::{fingerprint, released_template};
 use synod_reports::{FailureDetails, MissingWrite};
 
 pub use self::involved::Involved;
@@ -164,9 +164,10 @@ impl FailureReason {
         }
     }
 
-    /// Returns the message for a result record. It always gives the fingerprint of this reason under `check`.
-    pub(crate) fn to_message(&self, check: &str) -> String {
-        with_fingerprint_of(check, self.to_string(), &self.identity())
+    /// Returns the fingerprint of this reason under `check`.
+    #[must_use]
+    pub fn fingerprint(&self, check: &str) -> String {
+        fingerprint(check, &self.identity())
     }
 
     /// Returns the text that the fingerprint hashes: the kind, and the identities of the causes. A

@@ -12,7 +12,6 @@ use synod_core::run::crash_points::{
 use synod_core::run::final_verdict::required_failure;
 use synod_core::world::io_windows::IoWindow;
 use synod_reports::aliases::CHECKS;
-use synod_reports::fingerprint::untagged;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
 use synod_sweep::Invocation;
@@ -267,7 +266,7 @@ fn write_reproducer(
     let mut out = format!(
         "{}: {}\n",
         CHECKS.shown(found.record.check.as_deref().unwrap_or("failed")),
-        untagged(found.record.message.as_deref().unwrap_or_default())
+        found.record.message()
     );
     for crash_point in &found.crash_points {
         out.push_str(&format!("  crash injected at {crash_point}\n"));

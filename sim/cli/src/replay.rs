@@ -14,7 +14,6 @@ use synod_core::run::RunSpec;
 use synod_core::run::final_verdict::Cause;
 use synod_reports::FaultEntry;
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
-use synod_reports::fingerprint::untagged;
 use synod_reports::reach::is_reach_key;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
@@ -427,7 +426,7 @@ pub(crate) fn execute(
         if unlogged.line.record.verdict != Verdict::Lost {
             warn(&format!(
                 "the run could not be recorded: {}; `--in-process` has no limits",
-                untagged(lost.message.as_deref().unwrap_or_default())
+                lost.message()
             ));
             run = unlogged;
         }
@@ -521,7 +520,7 @@ fn header(
     if let Some(check) = &record.check {
         out.push_str(&format!("  check    {}\n", CHECKS.shown(check)));
     }
-    let message = untagged(record.message.as_deref().unwrap_or_default());
+    let message = record.message();
     for (number, line) in message.lines().enumerate() {
         out.push_str(&format!(
             "  {}{line}\n",

@@ -14,7 +14,6 @@ use synod_check::checkers::filter::{
 };
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
-use synod_reports::fingerprint::untagged;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::warnings::IGNORED_ACKS;
 use synod_scenario::default_suite::SERVER_TRIAL;
@@ -154,7 +153,7 @@ impl Trial<'_> {
         if self.named.is_none() {
             self.check_server()?;
         }
-        let Some(failure) = record.message.as_deref().map(untagged) else {
+        let Some(failure) = record.message.clone() else {
             return Ok(());
         };
         let message = format!("Synod's trial of the server file fails without faults: {failure}");
@@ -254,7 +253,7 @@ impl Trial<'_> {
         if mistakes.is_empty() {
             return Ok(());
         }
-        let mut failure = record.message.as_deref().map(untagged);
+        let mut failure = record.message.clone();
         // No rule works after the server has exited, so the exit is the better lead.
         if let Some(exit) = failure.take_if(|_| record.check.as_deref() == Some(UNEXPLAINED_HALT)) {
             mistakes.insert(0, format!("{exit}\n  check the last request that it got"));
@@ -307,7 +306,7 @@ impl Trial<'_> {
              Show the run with: {replay}\n\
              Sweep anyway with: {} sweep --no-trial{}",
             self.subject.name(),
-            untagged(&failure),
+            &failure,
             own_command(),
             self.flags(),
         )))

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
-use synod_reports::fingerprint::untagged;
 use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
 use synod_sweep::Invocation;
@@ -215,7 +214,7 @@ fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
          overrides, {} including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
         shrunk.file,
         CHECKS.shown(shrunk.record.check.as_deref().unwrap_or_default()),
-        untagged(shrunk.record.message.as_deref().unwrap_or_default()),
+        shrunk.record.message(),
         size_of_plan(from),
         size_of_plan(&shrunk.plan),
         count(shrunk.decisions as u64, "line"),

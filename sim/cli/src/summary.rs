@@ -6,7 +6,6 @@ use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
 use synod_reports::aliases::run_name;
-use synod_reports::fingerprint::untagged;
 use synod_reports::junit::ReplayCommand;
 use synod_reports::record::Verdict;
 use synod_reports::summary::Summary;
@@ -77,7 +76,7 @@ pub(super) fn print_excuses(
         print(&format!(
             "  excused: {}\n    {}\n",
             run_name(&run.scenario, run.seed),
-            untagged(&run.message.unwrap_or_default())
+            &run.message.unwrap_or_default()
         ));
     }
     if shown < total {

@@ -15,7 +15,6 @@ use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
 use synod_reports::aliases::{CHECKS, KEYS, run_name};
-use synod_reports::fingerprint::untagged;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::table::count;
@@ -631,10 +630,7 @@ impl ProgressListener for TerminalProgress<'_> {
         if record.verdict.is_failure() {
             let failure = failure_of(record);
             if !self.info.is_known(&failure) && self.reported.insert(failure.fingerprint.clone()) {
-                let (run, message) = (
-                    run_name(&record.scenario, record.seed),
-                    untagged(&failure.message),
-                );
+                let (run, message) = (run_name(&record.scenario, record.seed), &failure.message);
                 let line = format!(
                     "found {} in {run}: {}",
                     failure.fingerprint,

@@ -8,7 +8,6 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
 use synod_reports::aliases::{CHECKS, SCENARIOS, run_name};
 use synod_reports::command;
-use synod_reports::fingerprint::untagged;
 use synod_reports::summary::ResourceUsage;
 use synod_reports::text;
 use synod_reports::verdict::SweepVerdict;
@@ -269,7 +268,7 @@ fn failure_text(run: &JobReport, again: &str) -> String {
         run_name(&record.scenario, record.seed),
         record.verdict.name(),
         CHECKS.shown(record.check.as_deref().unwrap_or_default()),
-        untagged(record.message.as_deref().unwrap_or_default()),
+        record.message(),
         failure_summary(run, None, again)
     )
 }

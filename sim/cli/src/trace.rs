@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use synod_check::trace::event_log::{FILE_BYTES_MAX, Line, LogDepth, end_of, json_line, text_line};
-use synod_reports::fingerprint::untagged;
 use synod_reports::page::perfetto::{omission, perfetto};
 use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
@@ -110,7 +109,7 @@ fn try_run(
     }
     let Some(output) = export(arguments.form, report, again) else {
         let record = &report.line.record;
-        let message = untagged(record.message.as_deref().unwrap_or_default());
+        let message = record.message();
         let ended = format!("{}: {message}", record.verdict.name());
         let missing = match &arguments.out {
             Some(file) => format!("{} was not written", file.display()),

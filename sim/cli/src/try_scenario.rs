@@ -7,7 +7,6 @@ use clap::Args;
 use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::aliases::{CHECKS, COUNTERS, SCENARIOS};
-use synod_reports::fingerprint::untagged;
 use synod_reports::table::{self, count, grouped};
 use synod_sweep::Invocation;
 use synod_sweep::batch::BatchRunner;
@@ -291,7 +290,7 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
             "  seed {}: `{}` {}\n",
             failed.seed,
             CHECKS.shown(failed.check.as_deref().unwrap_or("inconclusive")),
-            untagged(first_line(failed.message.as_deref()))
+            first_line(failed.message.as_deref())
         ));
     }
     if all.faults.is_empty() {

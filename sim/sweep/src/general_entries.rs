@@ -7,7 +7,6 @@ use synod_reports::known::KnownFailure;
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 
-use crate::known_logs::LogRule;
 use crate::stored_details;
 
 /// The checks that only report stalls.
@@ -33,7 +32,7 @@ pub fn general_entries(known: &[KnownFailure], folder: &Path, failures: &[Failur
             }
         };
     let is_general = |it: &&KnownFailure| {
-        it.scenarios.is_empty() && LogRule::from_stored(it).is_none() && is_stall(&it.fingerprint)
+        it.scenarios.is_empty() && it.pattern.is_none() && is_stall(&it.fingerprint)
     };
     let warning = |it: &KnownFailure| {
         format!(

@@ -418,6 +418,7 @@ mod tests {
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 0,
+            pattern: None,
         }];
         // Seeds 0 and 30 run that scenario.
         assert_eq!(counted(Behaviour::FailEvery(10), &plan).unsound, 3);

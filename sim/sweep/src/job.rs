@@ -9,10 +9,10 @@ use synod_adapter::internal::Runner;
 use synod_check::trace::event_record::TypedTrace;
 use synod_check::trace::packed_log::EventLog;
 use synod_check::verdict::PORT;
+use synod_core::run::final_verdict::Cause;
 use synod_core::run::final_verdict::Rerun;
 use synod_core::run::final_verdict::decide;
 use synod_core::run::{Recording, RunSpec, SecondFaults};
-use synod_reports::fingerprint::{fingerprint_of_run, untagged};
 use synod_reports::line::ResultLine;
 use synod_reports::page::model::Page;
 use synod_reports::record::{RunRecord, Verdict};
@@ -156,14 +156,13 @@ pub fn execute(
                 record: Recording::EventLog,
                 ..spec.clone()
             };
-            known_logs::refine(
-                &mut outcome.record,
-                &settings.local.log_rules,
-                || match outcome.event_log.is_empty() {
-                    true => source.run_plan(&logged).event_log,
-                    false => outcome.event_log.clone(),
-                },
-            );
+            known_logs::refine(&mut outcome.record, &settings.local.known, || match outcome
+                .event_log
+                .is_empty()
+            {
+                true => source.run_plan(&logged).event_log,
+                false => outcome.event_log.clone(),
+            });
         }
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
@@ -215,7 +214,7 @@ pub fn execute(
             report.repro = Some(source.write_reproducer(&spec.plan, &metadata()));
         }
         Artifacts::Shrunk(budget) => {
-            let fingerprint = fingerprint_of_run(&report.line.record);
+            let fingerprint = report.line.record.fingerprint().to_owned();
             let progress = settings
                 .local
                 .folder
@@ -261,9 +260,7 @@ pub fn runner_error(engine: Option<&dyn Subject>, record: &RunRecord) -> Option<
     let error = (record.message.as_deref()).filter(|_| record.check.as_deref() == Some(PORT))?;
     Some(format!(
         "{} seed {}: {}",
-        record.scenario,
-        record.seed,
-        untagged(error)
+        record.scenario, record.seed, error
     ))
 }
 
@@ -285,7 +282,12 @@ fn review_run(
     if record.verdict == Verdict::Nondeterministic
         && let Some(difference) = runner.first_difference(rerun)
     {
-        record.message = Some(format!("the run is not deterministic: {difference}"));
+        let message = format!("the run is not deterministic: {difference}");
+        record.fail(
+            Verdict::Nondeterministic,
+            Cause::Nondeterminism.check_name(),
+            &message,
+        );
     }
     Ok(())
 }

@@ -13,8 +13,8 @@ use synod_scenario::problem::{LoadError, Problem, Source};
 use toml::Spanned;
 use toml::value::Datetime;
 
-use crate::known_logs::{LogRule, Searched};
 use crate::unknown_key::unknown_key;
+use synod_reports::known::{Pattern, Searched};
 
 /// The content of the file.
 #[derive(Deserialize)]
@@ -83,6 +83,7 @@ impl Entry {
             reason: self.reason.get_ref().clone(),
             until: until.to_owned(),
             runs: 0,
+            pattern: None,
         })
     }
 
@@ -121,13 +122,16 @@ impl Entry {
                 "copy one from a summary, such as progress-1a2b3c4d",
             ));
         }
-        let pattern = pattern.get_ref().clone();
-        Ok(LogRule {
-            general,
-            pattern,
+        let pattern = Pattern {
+            general: general.fingerprint.clone(),
             searched,
-        }
-        .into_stored())
+            regex: pattern.get_ref().clone(),
+        };
+        Ok(KnownFailure {
+            fingerprint: pattern.fingerprint(),
+            pattern: Some(pattern),
+            ..general
+        })
     }
 }
 

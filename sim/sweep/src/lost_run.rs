@@ -13,9 +13,7 @@ pub const HUNG_STEP_PREFIX: &str = "synod-worker endless: ";
 /// Returns the result line of a lost run.
 #[must_use]
 pub fn line(scenario: &str, seed: u64, check: &str, message: String) -> ResultLine {
-    ResultLine::new(RunRecord {
-        check: Some(check.to_owned()),
-        message: Some(message),
-        ..RunRecord::blank(scenario, seed, Verdict::Lost)
-    })
+    let mut record = RunRecord::blank(scenario, seed, Verdict::Lost);
+    record.fail(Verdict::Lost, check, &message);
+    ResultLine::new(record)
 }

@@ -9,7 +9,6 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::summary::{ResourceUsage, Summary};
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 
@@ -283,7 +282,7 @@ fn write(
         let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.contains(number));
         let origin = || {
             Some((
-                fingerprint_of_run(&line.record),
+                line.record.fingerprint().to_owned(),
                 shards.iter().position(takes)?,
             ))
         };

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, PoisonError};
 
 use synod_core::run::final_verdict::Cause;
-use synod_reports::fingerprint::untagged;
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 use synod_reports::tally::Tally;
@@ -141,9 +140,7 @@ impl<'a> FailureReruns<'a> {
         let failure = &tally.failures()[place];
         let losses = self.losses.entry(number).or_default();
         if report.repro.is_none() && losses.len() < 2 {
-            losses.push(untagged(
-                report.line.record.message.as_deref().unwrap_or_default(),
-            ));
+            losses.push(report.line.record.message().to_owned());
             return Ok(());
         }
         if report.event_log.is_empty() {
@@ -191,10 +188,9 @@ mod tests {
         let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
         let folder = create_folder(place.path(), &info);
         let mut tally = Tally::new();
-        tally.add(&ResultLine::new(RunRecord {
-            check: Some("agreement".to_owned()),
-            ..RunRecord::blank("a", 0, Verdict::Safety)
-        }));
+        let mut record = RunRecord::blank("a", 0, Verdict::Pass);
+        record.fail(Verdict::Safety, "agreement", "");
+        tally.add(&ResultLine::new(record));
         let waiting = RerunQueue::default();
         let mut repeats = FailureReruns::new(RunIndex::of(&info), &waiting);
         let asked = || next(&waiting).expect("a re-run is queued").keep;

@@ -17,7 +17,6 @@ use synod_check::checkers::suite::Suite;
 use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_core::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
-use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{FORMAT, Failure, ResourceUsage, ScenarioRequirements, Summary};
@@ -78,6 +77,7 @@ pub struct RunInfo {
     pub shrink: u64,
     /// The known failures (`--known`) at the start of the sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "synod_reports::message_reader::known_failures")]
     pub known: Vec<KnownFailure>,
     /// The warnings about the sweep's inputs, such as an expired known failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -436,7 +436,7 @@ impl ResultFolder {
         }
         // The re-run of a nondeterministic engine may have another failure.
         if let Some(failure) = &report.trace.failure
-            && fingerprint_of_run(&report.line.record) == fingerprint
+            && report.line.record.fingerprint().to_owned() == fingerprint
         {
             let json = serde_json::to_string_pretty(&failure.details)?;
             place.write(DETAILS_FILE, json + "\n")?;
@@ -602,7 +602,7 @@ fn adopt(folder: &OutputFolder) -> io::Result<()> {
     let failed = lines
         .flatten()
         .filter(|(_, line)| line.record.check.is_some());
-    let recorded = failed.map(|(_, line)| fingerprint_of_run(&line.record));
+    let recorded = failed.map(|(_, line)| line.record.fingerprint().to_owned());
     for fingerprint in BTreeSet::from_iter(recorded.chain(listed.map(|it| it.fingerprint))) {
         let failure = OutputFolder::new(failure_folder(folder.path(), &fingerprint));
         if !failure.has_manifest() {

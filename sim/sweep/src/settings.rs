@@ -13,8 +13,6 @@ use synod_reports::known::KnownFailure;
 use synod_scenario::choices::Strategy;
 use synod_scenario::library::split_cell;
 
-use crate::known_logs::LogRule;
-
 /// The `--set` override that `--beyond-contract` stands for.
 pub const BEYOND_CONTRACT: &str = "network.beyond-contract=true";
 
@@ -74,8 +72,8 @@ pub struct LocalSettings {
     pub shows_printed: bool,
     /// Whether Ctrl-C cuts a run short and keeps its report, instead of killing its worker.
     pub keeps_interrupted_run: bool,
-    /// The entries of `--known` that have a pattern, in order. The others do not affect a job.
-    pub(crate) log_rules: Vec<LogRule>,
+    /// The entries of `--known`, in order. Only those with a pattern affect a job.
+    pub(crate) known: Vec<KnownFailure>,
     /// The result folder, in which shrinking saves its progress. With a path that is not UTF-8, which JSON
     /// requires, only the final result is saved.
     pub(crate) folder: Option<String>,
@@ -85,7 +83,7 @@ impl Settings {
     /// Returns these settings for jobs that apply the patterns of `known`.
     pub(crate) fn with_known(&self, known: &[KnownFailure]) -> Self {
         let mut settings = self.clone();
-        settings.local.log_rules = known.iter().filter_map(LogRule::from_stored).collect();
+        settings.local.known = known.to_vec();
         settings
     }
 

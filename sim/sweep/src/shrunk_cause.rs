@@ -167,7 +167,7 @@ mod tests {
         ]
         .map(|(check, message, steps)| {
             let mut record = RunRecord::blank("s", 0, Verdict::Safety);
-            (record.check, record.message) = (Some(check.into()), Some(message.into()));
+            record.fail(Verdict::Safety, check, message);
             let failure = failure_of(&record);
             let own = failure_folder(folder.path(), &failure.fingerprint);
             fs::create_dir_all(&own).unwrap();

@@ -265,16 +265,7 @@ impl PlanSource for ScriptedSource {
                 .map(|_| (name.to_owned(), times))
                 .collect()
         };
-        let record = RunRecord {
-            scenario: spec.plan.scenario.clone(),
-            seed,
-            verdict: if fails {
-                Verdict::Safety
-            } else {
-                Verdict::Pass
-            },
-            check: fails.then(|| "agreement".to_owned()),
-            message: fails.then(|| format!("slot {seed}: two values")),
+        let mut record = RunRecord {
             digest: format!(
                 "{:016x}",
                 xxh3_64(&[seed, noise].map(u64::to_le_bytes).concat())
@@ -283,13 +274,11 @@ impl PlanSource for ScriptedSource {
             messages_delivered: seed,
             virtual_seconds: 0.25,
             client_operations: 1,
-            operations: BTreeMap::new(),
             audits: u64::from(follows(Behaviour::AuditsFollowRecording)),
             accounted_bytes: 1 + facts,
             faults: once("kill", follows(Behaviour::FaultsFollowRecording).into()),
             milestones: once(Milestone::TornTailCut.name(), facts),
             checks: once("agreement", 1 + facts),
-            deliveries: BTreeMap::new(),
             cells: BTreeMap::from([(
                 "chaos".to_owned(),
                 BTreeMap::from([(
@@ -301,12 +290,16 @@ impl PlanSource for ScriptedSource {
                 7,
                 u32::try_from(seed % 5 + 9 * facts).expect("the number is small"),
             ],
-            first_answers: Vec::new(),
-            unmatched: Vec::new(),
-            later_answers: Vec::new(),
-            service: None,
             bug: spec.bug.is_some().then_some((1, u64::from(seed > 0))),
+            ..RunRecord::blank(&spec.plan.scenario, seed, Verdict::Pass)
         };
+        if fails {
+            record.fail(
+                Verdict::Safety,
+                "agreement",
+                &format!("slot {seed}: two values"),
+            );
+        }
         let history = recorded.then(|| "{}\n".to_owned());
         RunOutcome {
             history,

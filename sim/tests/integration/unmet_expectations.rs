@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use synod_reports::fingerprint::fingerprint;
+use synod_reports::fingerprint::{fingerprint, scoped};
 
 use crate::run_binary::{folder, run, write_scenario};
 
@@ -54,20 +54,16 @@ fn each_message_says_why_and_keeps_its_released_fingerprint() {
             result.stdout,
             result.stderr
         );
-        let message = &failures(temp.path())[0]["message"];
-        assert_eq!(
-            fingerprint("expectation", message.as_str().unwrap()),
-            released,
-            "{case}"
-        );
+        assert_eq!(failures(temp.path())[0]["fingerprint"], scoped(released, "s"), "{case}");
     }
 }
 
 #[test]
 fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
-    for body in [
-        "step = [{ expect.halted = 'r1' }]",
-        "checks.fails = 'agreement'",
+    let passed = "the scenario expects `agreement` to fail, but the run passed";
+    for (body, released) in [
+        ("step = [{ expect.halted = 'r1' }]", "expectation-e6dfe88a".to_owned()),
+        ("checks.fails = 'agreement'", fingerprint("expected-failure", passed)),
     ] {
         let temp = folder();
         let here = temp.path();
@@ -84,9 +80,8 @@ fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
         assert_eq!(sweep("fingerprint = 'other-00000000'").status, Some(1));
         let found = failures(here);
         assert_eq!(found.len(), 2, "{found:?}");
-        let [own, check, message] =
-            ["fingerprint", "check", "message"].map(|key| found[0][key].as_str().unwrap());
-        let released = format!("fingerprint = {:?}", fingerprint(check, message));
+        let own = found[0]["fingerprint"].as_str().unwrap();
+let released = format!("fingerprint = {released:?}");
 
         let both = sweep(&released);
         assert_eq!(both.status, Some(0));
@@ -105,51 +100,6 @@ fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
             );
             assert!(!one.stderr.contains("ambiguous"), "{}", one.stderr);
         }
-    }
-}
-
-#[test]
-fn the_fingerprint_tag_is_only_in_json() {
-    const TAG: &str = "[synod-fingerprint";
-    let temp = folder();
-    let here = temp.path();
-    write_scenario(
-        here,
-        "s",
-        "step = [{ expect = { halted = 'r1', within = '10ms' } }]",
-    );
-    for command in [
-        "sweep s.toml --seeds 0..1 --jobs 1 --out o",
-        "triage o",
-        "replay s.toml --seed 0",
-        "trace s.toml --seed 0 --as perfetto",
-    ] {
-        let printed = run(here, command).stdout;
-        assert!(
-            printed.contains("to have halted") && !printed.contains(TAG),
-            "{command}: {printed}"
-        );
-    }
-    let failure = &failures(here)[0];
-    assert!(failure["message"].as_str().unwrap().contains(TAG));
-    let kept = here
-        .join("o/failures")
-        .join(failure["fingerprint"].as_str().unwrap());
-    let of_sweep = ["index.html", "summary.md", "junit.xml"].map(|name| here.join("o").join(name));
-    let of_run = [
-        "repro.toml",
-        "shrunk.toml",
-        "report.html",
-        "shrunk.html",
-        "events.txt",
-    ]
-    .map(|name| kept.join(name));
-    for file in of_sweep.iter().chain(&of_run) {
-        assert!(
-            !fs::read_to_string(file).unwrap().contains(TAG),
-            "{}",
-            file.display()
-        );
     }
 }
 

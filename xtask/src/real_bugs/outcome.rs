@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_reports::fingerprint::{normalise, split_site, untagged};
+use synod_reports::fingerprint::{normalise, split_site};
 use synod_reports::table;
 
 use super::bug_table::{Bug, BugTable, Release};
@@ -79,7 +79,7 @@ fn untraced_failures(
         let mut kinds = BTreeMap::new();
         for failure in sweeps[release].failures.iter().filter(is_untraced) {
             // Numbers and source positions differ between releases.
-            let message = untagged(&failure.message);
+            let message = &failure.message;
             let message = normalise(split_site(&message).0.lines().next().unwrap_or_default());
             let kind = format!("`{}`: {message}", failure.check);
             kinds.entry(kind).or_insert_with(|| describe(failure));

@@ -3,6 +3,7 @@
 //! A failure here means that a violation no longer matches the row of its kind in
 //! `reports/src/fingerprint/kinds.tsv`.
 
+use crate::reason::FailureReason;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{Acknowledgement, Claim, Promise, PromiseEntry};
@@ -42,11 +43,11 @@ const HUGE: u64 = 1 << 40;
 const READ: u16 = u16::MAX;
 
 #[track_caller]
-fn assert_same_fingerprint(check: &str, message: &str, released: &str) {
+fn assert_same_fingerprint(check: &str, reason: &FailureReason, released: &str) {
     assert_eq!(
-        fingerprint(check, message),
+        reason.fingerprint(check),
         fingerprint(check, released),
-        "{message}"
+        "{reason}"
     );
 }
 
@@ -60,11 +61,7 @@ fn check<C: Checker>(steps: &[Step], released: &str) {
         checker.check_signal(&model, step)
     });
     let finding = finding.and_then(|()| checker.check_end(&model, &[R1, R2]));
-    assert_same_fingerprint(
-        C::NAME,
-        &finding.expect_err(released).to_message(C::NAME),
-        released,
-    );
+    assert_same_fingerprint(C::NAME, &finding.expect_err(released), released);
 }
 
 /// Like [`check`], for the reference model.
@@ -72,11 +69,7 @@ fn check<C: Checker>(steps: &[Step], released: &str) {
 fn check_model(steps: &[Step], released: &str) {
     let mut model = ReferenceModel::new(3, true);
     let finding = steps.iter().try_for_each(|step| model.check_signal(step));
-    assert_same_fingerprint(
-        NAME,
-        &finding.expect_err(released).to_message(NAME),
-        released,
-    );
+    assert_same_fingerprint(NAME, &finding.expect_err(released), released);
 }
 
 fn recovered(promised: BallotPair, chosen_below: u64) -> Step {

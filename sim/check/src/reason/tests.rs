@@ -1,7 +1,7 @@
 //! A fingerprint follows the kind of a reason, and not its sentence.
 
 use synod_adapter::ids::Node;
-use synod_reports::fingerprint::{fingerprint, with_note};
+use synod_reports::fingerprint::fingerprint;
 
 use super::*;
 use crate::checkers::signal::PackedBallot;
@@ -12,7 +12,7 @@ crate::reasons! {
 }
 
 fn fingerprint_of(reason: &FailureReason) -> String {
-    fingerprint("agreement", &reason.to_message("agreement"))
+    reason.fingerprint("agreement")
 }
 
 #[test]
@@ -25,8 +25,6 @@ fn rewording_a_released_kind_keeps_its_fingerprint() {
     ] {
         let expected = fingerprint("agreement", released);
         assert_eq!(fingerprint_of(&reworded), expected);
-        let noted = with_note(reworded.to_message("agreement"), Some("a full disk".into()));
-        assert_eq!(fingerprint("agreement", &noted), expected);
     }
 }
 

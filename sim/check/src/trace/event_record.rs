@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::Fact;
 use synod_reports::record::RunRecord;
-use synod_reports::tally::check_and_message;
 
 use crate::reason::Involved;
 use crate::trace::event::{Event, MessageFate, Outcome};
@@ -38,7 +37,7 @@ impl TypedTrace {
     /// Returns what the failure of `record`, the result of this run, is about.
     #[must_use]
     pub fn involved(&self, record: &RunRecord) -> Involved {
-        let (check, message) = check_and_message(record);
+        let (check, message) = (record.check(), record.message());
         let of_text = || Involved::of_message(check, message);
         self.failure.clone().unwrap_or_else(of_text)
     }

@@ -55,8 +55,11 @@ mod tests {
                  allows; answers with a `place`, fewer clients or more keys make it short",
             ),
         ] {
-            let (check, message) = (result.check, result.message());
-            assert_eq!(fingerprint(check, &message), fingerprint(check, released));
+            let check = result.check;
+            assert_eq!(
+                result.reason.fingerprint(check),
+                fingerprint(check, released)
+            );
         }
     }
 }

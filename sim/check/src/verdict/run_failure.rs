@@ -2,7 +2,7 @@
 
 use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 use synod_reports::fingerprint::with_note;
-use synod_reports::record::Verdict;
+use synod_reports::record::{RunRecord, Verdict};
 
 use super::inconclusive::InconclusiveReason;
 use super::{HANG, PANIC, PORT};
@@ -82,7 +82,15 @@ impl RunFailure {
     /// Renders the message of a result record.
     #[must_use]
     pub fn message(&self) -> String {
-        with_note(self.reason.to_message(self.check), self.note.clone())
+        with_note(self.reason.to_string(), self.note.clone())
+    }
+
+    /// Makes this the failure of `record`.
+    pub fn write_to(&self, record: &mut RunRecord) {
+        record.verdict = self.class;
+        record.check = Some(self.check.to_owned());
+        record.message = Some(self.message());
+        record.identify(self.reason.fingerprint(self.check));
     }
 }
 

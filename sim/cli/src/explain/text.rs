@@ -4,7 +4,6 @@
 //! has every result.
 
 use synod_reports::aliases::{CHECKS, run_name};
-use synod_reports::fingerprint::untagged;
 use synod_reports::table::{count, grouped};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts};
 use synod_sweep::explain::checkpoints::{RERUNS, RerunCheckpoint, jumps};
@@ -23,7 +22,7 @@ const BAR_WIDTH: u64 = 25;
 
 pub(super) fn render(explanation: &Explanation) -> String {
     let Explanation { record, blame, .. } = explanation;
-    let message = untagged(record.message.as_deref().unwrap_or_default());
+    let message = record.message();
     let mut out = format!(
         "{}: `{}`\n  {}\n",
         run_name(&record.scenario, record.seed),

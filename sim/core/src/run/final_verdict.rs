@@ -98,9 +98,7 @@ impl Cause {
 
     /// Marks `record` as failed for this cause.
     pub(super) fn fail(self, record: &mut RunRecord, message: String) {
-        record.verdict = self.verdict();
-        record.check = Some(self.check_name().to_owned());
-        record.message = Some(message);
+        record.fail(self.verdict(), self.check_name(), &message);
     }
 }
 
@@ -214,7 +212,7 @@ fn attribute_panic(record: &mut RunRecord, trace: &TypedTrace) {
         && let Some(site) = trace.involved(record).details.site
         && is_harness_location(&site)
     {
-        record.check = Some(Cause::HarnessPanic.check_name().to_owned());
+        Cause::HarnessPanic.fail(record, record.message().to_owned());
     }
 }
 
@@ -247,7 +245,7 @@ fn apply_expected_failure(
     } else if passed {
         // The sweep compares the share of failing runs with the scenario's minimum.
         record.verdict = Verdict::Pass;
-        (record.check, record.message) = (None, None);
+        (record.check, record.message, record.fingerprint) = (None, None, None);
     }
     ExpectedFailure::Absent
 }

@@ -214,7 +214,7 @@ impl<J: TestOracle> Run<J> {
         {
             let failure = RunFailure::of_panic(&panic);
             trace.failure = Some(involved_in(&failure));
-            set_failure(&mut record, &failure);
+            failure.write_to(&mut record);
         }
         RunOutcome {
             record,
@@ -245,14 +245,7 @@ const fn seconds(at: Instant) -> f64 {
 pub(super) fn record_with_verdict(plan: &Plan, failure: Option<RunFailure>) -> RunRecord {
     let mut record = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
     if let Some(failure) = failure {
-        set_failure(&mut record, &failure);
+        failure.write_to(&mut record);
     }
     record
-}
-
-/// Makes the sentence of `failure`. Programs read [`TypedTrace::failure`] instead.
-fn set_failure(record: &mut RunRecord, failure: &RunFailure) {
-    record.verdict = failure.class;
-    record.check = Some(failure.check.to_owned());
-    record.message = Some(failure.message());
 }

@@ -80,7 +80,7 @@ fn late_second_reply_is_checked() {
     let outcome = checked(SECOND_ANSWER, 1, &[LINEARIZABILITY]);
     let record = &outcome.record;
     assert_eq!(record.verdict, Verdict::Safety, "{:?}", record.message);
-    let message = record.message.as_deref().unwrap_or_default();
+    let message = record.message();
     assert!(message.ends_with("observed a stale value"), "{message}");
     let is_logged = |line: Line| line.text.contains("second reply to the read at");
     assert!(

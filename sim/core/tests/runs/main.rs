@@ -97,6 +97,6 @@ fn verdict(plan: Plan, subject: &'static dyn Subject) -> (&'static str, String, 
     (
         record.verdict.name(),
         record.check.unwrap_or_default(),
-        synod_reports::fingerprint::untagged(&record.message.unwrap_or_default()),
+        record.message.unwrap_or_default(),
     )
 }

@@ -189,14 +189,11 @@ fn nondeterminism_keeps_its_released_fingerprint() {
         verify_ppm: 1_000_000,
         ..Settings::default()
     };
-    let message = line(Behaviour::FollowsChance, &settings, 2).record.message;
+    let record = line(Behaviour::FollowsChance, &settings, 2).record;
     let released = "digest 00000000000000a1, and 00000000000000b2 when run again, recording, with \
                     the probe Full instead of Full; two more runs of it part after the beginning: \
                     `0.000000 #0 run 3 begins`, and `0.000000 #0 run 4 begins`";
-    assert_eq!(
-        fingerprint(DETERMINISM, &message.expect("a failure has a message")),
-        fingerprint(DETERMINISM, released)
-    );
+    assert_eq!(record.fingerprint(), fingerprint(DETERMINISM, released));
 }
 
 #[test]

@@ -14,7 +14,6 @@ use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_linearizability::history::recorded::{RecordedHistory, RecordedOperation};
 use synod_reports::aliases::{CHECKS, run_name};
-use synod_reports::fingerprint::untagged;
 use synod_reports::latency::{LatencyHistogram, LatencyPercentiles};
 use synod_reports::page::model::{
     EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Window,
@@ -71,7 +70,7 @@ pub(crate) fn of_run(
             .check
             .as_deref()
             .map(|it| CHECKS.shown(it).to_owned()),
-        message: record.message.as_deref().map(untagged),
+        message: record.message.clone(),
         figures: figures(record, end),
         end,
         violation: failed.then(|| stuck.or_else(|| named_event(seen, involved)).unwrap_or(end)),
@@ -403,7 +402,7 @@ mod tests {
         let seen = outcome.spacetime.as_deref().expect("it was recorded");
         of_run(
             &outcome.record,
-            &Involved::of_text(outcome.record.message.as_deref().unwrap_or_default()),
+            &Involved::of_text(outcome.record.message()),
             outcome.history.as_deref(),
             seen,
             rows,
@@ -471,7 +470,7 @@ mod tests {
             record.message = Some(format!("the history of key {named} is not linearizable"));
             let page = of_run(
                 &record,
-                &Involved::of_text(record.message.as_deref().unwrap_or_default()),
+                &Involved::of_text(record.message()),
                 Some(&lines),
                 seen,
                 100,

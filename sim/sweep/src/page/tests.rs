@@ -52,7 +52,7 @@ fn page(outcome: &RunOutcome, rows: usize) -> Page {
     let seen = outcome.spacetime.as_deref().expect("it was recorded");
     of_run(
         &outcome.record,
-        &Involved::of_text(outcome.record.message.as_deref().unwrap_or_default()),
+        &Involved::of_text(outcome.record.message()),
         outcome.history.as_deref(),
         seen,
         rows,
@@ -160,7 +160,7 @@ fn a_window_keeps_the_deliveries_that_follow_it() {
     for rows in (20..200).step_by(10) {
         let part = of_run(
             &record,
-            &Involved::of_text(record.message.as_deref().unwrap_or_default()),
+            &Involved::of_text(record.message()),
             Some(&history.join("\n")),
             seen,
             rows,

@@ -8,7 +8,6 @@ use synod_adapter::time::Instant;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
-use synod_reports::fingerprint::untagged;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::Strategy;
 use synod_scenario::plan::{Checks, Plan};
@@ -131,7 +130,7 @@ fn for_single_run(plan: &Plan) -> Plan {
 /// Returns the reproducer's `title`: its origin and its failure.
 fn title(from: &Plan, record: &RunRecord) -> String {
     let check = CHECKS.shown(record.check.as_deref().unwrap_or_default());
-    let message = untagged(record.message.as_deref().unwrap_or_default());
+    let message = record.message();
     let first = message.lines().next().unwrap_or_default();
     let first = first.trim_end_matches([':', ' ']);
     let mut short: String = first.chars().take(MESSAGE_MAX).collect();

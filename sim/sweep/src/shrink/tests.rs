@@ -183,11 +183,8 @@ fn candidate_that_fails_another_check_is_rejected() {
 #[test]
 fn audit_failures_are_distinguished_by_their_inner_check() {
     let goal = |message: &str| {
-        let record = RunRecord {
-            check: Some("fencing-audit".to_owned()),
-            message: Some(message.to_owned()),
-            ..RunRecord::blank("a", 1, Verdict::Safety)
-        };
+        let mut record = RunRecord::blank("a", 1, Verdict::Pass);
+        record.fail(Verdict::Safety, "fencing-audit", message);
         TargetFailure::of(&record).expect("the run fails")
     };
     let order =

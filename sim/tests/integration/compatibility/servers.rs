@@ -26,7 +26,11 @@ pub fn assert_merged_alike(parent: &Path) {
     let command = ["merge", "results", "--out", merged.to_str().expect("UTF-8")];
     output(run_with(parent, &command, &[]), 1);
     let now = json(&read(merged.join("summary.json")));
-    let released = json(&read(parent.join("results/summary.json")));
+    // The fingerprint is a field of its own, and no longer a tag in the message.
+    let stored = read(parent.join("results/summary.json"));
+    let mut parts = stored.split(" [synod-fingerprint: ");
+    let first = parts.next().unwrap_or_default().to_owned();
+    let released = json(&parts.fold(first, |all, part| all + &part["1a2b3c4d]".len()..]));
     for key in ["runs", "verdicts", "failures", "events", "faults", "digest"] {
         assert!(!released[key].is_null(), "the fixture lacks {key}");
         assert_contains(&now[key], &released[key], key);

@@ -9,11 +9,9 @@ use synod_check::reason::FailureReason;
 use synod_check::trace::event_record::EventKind;
 use synod_check::verdict::RunFailure;
 use synod_core::run::{RunOutcome, RunSpec};
-use synod_reports::fingerprint::fingerprint;
+use synod_reports::FailureDetails;
 use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Overview, RunSeries};
-use synod_reports::tally::check_and_message;
-use synod_reports::{FailureDetails, with_fingerprint};
 use synod_scenario::plan::Plan;
 use synod_sweep::coordinator;
 use synod_sweep::job::{JobReport, execute};
@@ -57,18 +55,17 @@ impl PlanSource for Reworded {
         let mut outcome = self.inner.run_plan(spec);
         let record = &mut outcome.record;
         if let Some(failure) = self.failures.get(usize::try_from(spec.plan.seed).unwrap()) {
-            (record.verdict, record.check) = (failure.class, Some(failure.check.to_owned()));
-            record.message = Some(failure.message());
+            failure.write_to(record);
             outcome.trace.failure = Some(involved_in(failure));
         }
         if let Some(failure) = &outcome.trace.failure {
-            let (check, message) = check_and_message(record);
+            let (check, message) = (record.check(), record.message());
             // An old result folder must give the same details.
             assert_eq!(
                 FailureDetails::of_message(check, message),
                 failure.details.clone()
             );
-            record.message = Some(with_fingerprint("reworded", &fingerprint(check, message)));
+            record.message = Some("reworded".to_owned());
         }
         let mut entries = Vec::from_iter(outcome.event_log.entries());
         entries.iter_mut().for_each(|(line, _)| line.text.clear());

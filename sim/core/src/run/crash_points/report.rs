@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_reports::fingerprint::fingerprint_of_run;
 use synod_reports::record::RunRecord;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 
@@ -39,7 +38,7 @@ impl CrashFailure {
     /// Returns the fingerprint of the failure.
     #[must_use]
     pub fn fingerprint(&self) -> String {
-        fingerprint_of_run(&self.record)
+        self.record.fingerprint().to_owned()
     }
 }
 
