@@ -87,20 +87,6 @@ pub enum Control {
         /// The later boot. A receiver that runs an earlier boot of this disk is an old copy.
         incarnation: Incarnation,
     },
-    /// The sender is low on disk space. Releases up to 0.1.4 say so in answer to each heartbeat.
-    LowSpace {
-        /// The sender's applied index.
-        applied_below: Slot,
-        /// Whether compaction cannot end the shortage.
-        is_exhausted: bool,
-    },
-    /// No quorum has disk space, so the leader admits only commands that free some. The receiver
-    /// should accept the slots that were proposed earlier, since those commands come after them.
-    /// Only releases up to 0.1.4 use this message.
-    AcceptBacklog {
-        /// The end of the leader's proposals.
-        below: Slot,
-    },
     /// Asks whether the receiver would refuse these [`Boots`](Self::Boots). The receiver records
     /// nothing.
     BootInquiry(BootHistory),
@@ -117,16 +103,6 @@ pub enum Control {
     /// The sender is in a long step, and leads or follows at this ballot. The message only restarts
     /// timers. See [`Keepalive`](crate::node::Keepalive).
     Keepalive(Ballot),
-    /// The leader asks the receiver to hold disk space for this many bytes of uncommitted values.
-    /// Only release 0.1.4 uses this message. It counts a peer that does not answer as having the space.
-    RoomRequest(u64),
-    /// Answers [`RoomRequest`](Self::RoomRequest), and is repeated when the room has grown.
-    Room {
-        /// The bytes of values for which the sender holds disk space.
-        held_bytes: u64,
-        /// The smallest request that the sender's disk cannot meet now, or `u64::MAX`.
-        refused_bytes: u64,
-    },
     /// The highest machine version of the build with which the sender first started. It precedes
     /// each [`Hello`] unless it is the first version.
     FirstMachineVersion(MachineVersion),

@@ -338,7 +338,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             } => {
                 self.on_room_report(now, from, RoomReport { room, is_final }, wanted_bytes, fx);
             }
-            Control::LowSpace { .. } => self.on_low_space(now, from),
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,
@@ -355,10 +354,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     core.halt(Halt::PromiseLost, HaltCause::UnknownDisk(from), fx);
                 }
             }
-            Control::AcceptBacklog { .. }
-            | Control::RoomRequest(_)
-            | Control::Room { .. }
-            | Control::Boots { .. }
+            Control::Boots { .. }
             | Control::BootVerdict { .. }
             | Control::LaterBoot { .. }
             | Control::BootInquiry(_)

@@ -7,7 +7,7 @@
 //! | command | effect |
 //! |---|---|
 //! | `cluster N [led] [NAME=VALUE]...` | Boots N nodes. With `led`, also elects a leader. |
-//! | `cluster N ... version=2` | Exchanges control messages too. By default, the nodes act like release 0.1.0. |
+//! | `cluster N ... version=2` | Exchanges control messages too. By default, the nodes act as software version 1. |
 //! | `cluster N ... drift=PPM lease=MS` | Declares a drift bound, and turns leases on. |
 //! | `format NODE` | Boots a node on a blank disk, as a new member. |
 //! | `reconfigure NODE [force] epoch=E voters=r1,r2 [learners=r3]` | Asks NODE for a membership change. |

@@ -54,7 +54,7 @@ pub(crate) fn own_version(
     Ok(first)
 }
 
-/// Whether `dir` is as release 0.1.3 or an older one has formatted it for a founder, without [`FILE`].
+/// Whether `dir` was formatted for a founder, but in the old layout without [`FILE`].
 fn is_unstarted(dir: &Directory, manifest: &Manifest) -> bool {
     let files = Node::<KeyValue, ()>::format(&manifest.config());
     let is_unchanged = |name: &str, formatted: &[u8]| {

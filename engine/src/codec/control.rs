@@ -18,6 +18,7 @@ use crate::time::{Mono, Span};
 /// The lowest wire kind of a control message.
 pub const FIRST_KIND: u8 = 15;
 
+// The kinds 29, 30, 35 and 36 are retired, and must not be reused.
 const HELLO: u8 = FIRST_KIND;
 const UNKNOWN_DISK: u8 = 16;
 const READ_INDEX: u8 = 17;
@@ -32,14 +33,10 @@ const DIGEST: u8 = 25;
 const BOOTS: u8 = 26;
 const BOOT_VERDICT: u8 = 27;
 const LATER_BOOT: u8 = 28;
-const LOW_SPACE: u8 = 29;
-const ACCEPT_BACKLOG: u8 = 30;
 const BOOT_INQUIRY: u8 = 31;
 const BOOT_INQUIRY_REPLY: u8 = 32;
 const MAX_MACHINE_VERSION: u8 = 33;
 const KEEPALIVE: u8 = 34;
-const ROOM_REQUEST: u8 = 35;
-const ROOM: u8 = 36;
 const FIRST_MACHINE_VERSION: u8 = 37;
 const BUDGET: u8 = 38;
 
@@ -48,8 +45,6 @@ const BUDGET: u8 = 38;
 pub const fn kind(control: &Control) -> u8 {
     match control {
         Control::Hello(_) => HELLO,
-        Control::LowSpace { .. } => LOW_SPACE,
-        Control::AcceptBacklog { .. } => ACCEPT_BACKLOG,
         Control::TakeOver { .. } => TAKE_OVER,
         Control::Profile(_) => PROFILE,
         Control::ProfileReply { .. } => PROFILE_REPLY,
@@ -67,8 +62,6 @@ pub const fn kind(control: &Control) -> u8 {
         Control::BootInquiryReply { .. } => BOOT_INQUIRY_REPLY,
         Control::MaxMachineVersion(_) => MAX_MACHINE_VERSION,
         Control::Keepalive(_) => KEEPALIVE,
-        Control::RoomRequest(_) => ROOM_REQUEST,
-        Control::Room { .. } => ROOM,
         Control::FirstMachineVersion(_) => FIRST_MACHINE_VERSION,
         Control::Budget { .. } => BUDGET,
     }
@@ -116,14 +109,6 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             put_u8(out, u8::from(*is_final));
             put_u64(out, *wanted_bytes);
         }
-        Control::RoomRequest(bytes) => put_u64(out, *bytes),
-        Control::Room {
-            held_bytes,
-            refused_bytes,
-        } => {
-            put_u64(out, *held_bytes);
-            put_u64(out, *refused_bytes);
-        }
         Control::TakeOver {
             ballot,
             chosen_below,
@@ -131,14 +116,6 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             put_ballot(out, *ballot);
             put_slot(out, *chosen_below);
         }
-        Control::LowSpace {
-            applied_below,
-            is_exhausted,
-        } => {
-            put_slot(out, *applied_below);
-            put_u8(out, u8::from(*is_exhausted));
-        }
-        Control::AcceptBacklog { below } => put_slot(out, *below),
         Control::Profile(profile) => put_profile(out, profile),
         Control::ProfileReply { sequence } => put_u64(out, *sequence),
         Control::Digest {
@@ -200,21 +177,9 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
             is_final: from.flag()?,
             wanted_bytes: from.u64()?,
         },
-        ROOM_REQUEST => Control::RoomRequest(from.u64()?),
-        ROOM => Control::Room {
-            held_bytes: from.u64()?,
-            refused_bytes: from.u64()?,
-        },
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
-        },
-        LOW_SPACE => Control::LowSpace {
-            applied_below: from.slot()?,
-            is_exhausted: from.flag()?,
-        },
-        ACCEPT_BACKLOG => Control::AcceptBacklog {
-            below: from.slot()?,
         },
         PROFILE => Control::Profile(get_profile(&mut from)?),
         PROFILE_REPLY => Control::ProfileReply {
@@ -425,11 +390,6 @@ mod tests {
             Control::LeaseRequest(id),
             Control::LeaseGrant { id, length },
             Control::LeaseRelease(id),
-            Control::LowSpace {
-                applied_below: below,
-                is_exhausted: true,
-            },
-            Control::AcceptBacklog { below },
             Control::MaxMachineVersion(MachineVersion(300)),
             Control::FirstMachineVersion(MachineVersion(299)),
             Control::Keepalive(ballot),
@@ -437,11 +397,6 @@ mod tests {
                 room_bytes: 1 << 40,
                 is_final: true,
                 wanted_bytes: 3,
-            },
-            Control::RoomRequest(1 << 33),
-            Control::Room {
-                held_bytes: 7,
-                refused_bytes: u64::MAX,
             },
         ] {
             let bytes = encode(

@@ -60,7 +60,7 @@ impl BootLedger {
             put_id(&mut out, boot.id);
             put_progress(&mut out, boot.progress);
         }
-        // Release 0.1.2 keeps only the last entry of each address.
+        // The format has the entries of each address in reverse order.
         for (node, boot) in peers.iter().rev() {
             put_u8(&mut out, node.0);
             put_u64(&mut out, boot.id.incarnation.0);

@@ -238,7 +238,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             budget.demand.0 = 0;
         }
         budget.outgrown_until.take_if(|until| *until <= now);
-        budget.peers.expire(now, self.core.config.election_max);
         if budget.is_low(self.core.config.batch_bytes) {
             budget.size.make_exact(now, self.executor.machine());
         }
@@ -329,14 +328,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         self.update_quota(now);
         self.fill_window(now, fx);
-    }
-
-    /// Handles the [`Control::LowSpace`] of an earlier release.
-    pub(super) fn on_low_space(&mut self, now: Mono, from: NodeId) {
-        if let Some(budget) = &mut self.budget {
-            budget.peers.on_low_space(now, from);
-        }
-        self.update_quota(now);
     }
 
     fn load(&self, budget: &Budget<M::Checkpoint>) -> Load {

@@ -224,7 +224,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.dismiss(now, fx);
         }
         self.on_established(now, hello.established, fx);
-        // A peer greets unasked when it has booted. One of release 0.1.4 also does when it has disk space again.
+        // A peer greets unasked when it has booted.
         if wants_reply && hello.is_healthy && self.core.members.peer_set().contains(from) {
             self.core.proposer.end_backoff(now);
         }

@@ -54,7 +54,11 @@ fn each_message_says_why_and_keeps_its_released_fingerprint() {
             result.stdout,
             result.stderr
         );
-        assert_eq!(failures(temp.path())[0]["fingerprint"], scoped(released, "s"), "{case}");
+        assert_eq!(
+            failures(temp.path())[0]["fingerprint"],
+            scoped(released, "s"),
+            "{case}"
+        );
     }
 }
 
@@ -62,8 +66,14 @@ fn each_message_says_why_and_keeps_its_released_fingerprint() {
 fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
     let passed = "the scenario expects `agreement` to fail, but the run passed";
     for (body, released) in [
-        ("step = [{ expect.halted = 'r1' }]", "expectation-e6dfe88a".to_owned()),
-        ("checks.fails = 'agreement'", fingerprint("expected-failure", passed)),
+        (
+            "step = [{ expect.halted = 'r1' }]",
+            "expectation-e6dfe88a".to_owned(),
+        ),
+        (
+            "checks.fails = 'agreement'",
+            fingerprint("expected-failure", passed),
+        ),
     ] {
         let temp = folder();
         let here = temp.path();
@@ -81,7 +91,7 @@ fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
         let found = failures(here);
         assert_eq!(found.len(), 2, "{found:?}");
         let own = found[0]["fingerprint"].as_str().unwrap();
-let released = format!("fingerprint = {released:?}");
+        let released = format!("fingerprint = {released:?}");
 
         let both = sweep(&released);
         assert_eq!(both.status, Some(0));

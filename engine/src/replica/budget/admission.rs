@@ -21,8 +21,6 @@ use crate::roles::proposer::{COMMAND_HEADER_BYTES, Proposer, QueuedCommand};
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Admission {
     quota: u64,
-    /// The quota for commands other than deletions. A peer of release 0.1.4 that is low on space takes none.
-    growth_quota: u64,
     growth: VecDeque<(Slot, u64)>,
     /// The sum of `growth`.
     growth_bytes: u64,
@@ -43,7 +41,7 @@ struct Cost {
 /// Decides which commands join a batch.
 pub(crate) struct Gate {
     load: Load,
-    quotas: (u64, u64),
+    quota: u64,
     batch_bytes: u32,
     /// The growth of the commands that have passed.
     growth: u64,
@@ -62,7 +60,7 @@ impl Gate {
         let growth = growth_of(operation, self.load.unapplied, machine);
         let load = self.load.plus(bytes, growth);
         let is_deletion = || {
-            load.spares_deletions(growth, self.quotas.0, self.batch_bytes)
+            load.spares_deletions(growth, self.quota, self.batch_bytes)
                 && operation.is_none_or(|it| machine.frees_space(it))
         };
         if self.fits(load, is_deletion) {
@@ -79,9 +77,8 @@ impl Gate {
 
     #[inline]
     fn fits(&self, load: Load, is_deletion: impl FnOnce() -> bool) -> bool {
-        let (quota, growth_quota) = self.quotas;
-        load.room(deletion_bytes(growth_quota, self.batch_bytes)) <= growth_quota
-            || (load.fits_deletions(quota) && is_deletion())
+        load.room(deletion_bytes(self.quota, self.batch_bytes)) <= self.quota
+            || (load.fits_deletions(self.quota) && is_deletion())
     }
 }
 
@@ -142,19 +139,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .unwrap_or(voters)
     }
 
-    fn report_of(
-        &self,
-        budget: &Budget<M::Checkpoint>,
-        node: NodeId,
-        is_deletion: bool,
-    ) -> RoomReport {
+    fn report_of(&self, budget: &Budget<M::Checkpoint>, node: NodeId) -> RoomReport {
         if node == self.core.config.node {
             budget.report()
-        } else if budget.peers.is_low(node) && !is_deletion {
-            RoomReport {
-                room: 0,
-                is_final: true,
-            }
         } else {
             budget.peers.of(node)
         }
@@ -176,27 +163,24 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return;
         };
         let voters = self.counted_voters(now);
-        let quotas = [true, false].map(|is_deletion| {
-            let room_of = |node| self.report_of(budget, node, is_deletion).room;
-            let rooms = voters.ascending().map(room_of);
-            let of_quorum = rooms
-                .filter(|room| self.has_quorum(voters, |node| room_of(node) >= *room))
-                .max();
-            of_quorum.unwrap_or(0).min(budget.own.room)
-        });
+        let room_of = |node| self.report_of(budget, node).room;
+        let rooms = voters.ascending().map(room_of);
+        let of_quorum = rooms
+            .filter(|room| self.has_quorum(voters, |node| room_of(node) >= *room))
+            .max();
+        let quota = of_quorum.unwrap_or(0).min(budget.own.room);
         if let Some(budget) = &mut self.budget {
-            [budget.admission.quota, budget.admission.growth_quota] = quotas;
+            budget.admission.quota = quota;
         }
     }
 
     /// Returns the gate for the next batch.
     #[inline]
     pub(in crate::replica) fn gate(&self) -> Gate {
-        let unlimited = (Load::default(), (u64::MAX, u64::MAX));
-        let (load, quotas) = self.budget.as_deref().map_or(unlimited, |budget| {
+        let unlimited = (Load::default(), u64::MAX);
+        let (load, quota) = self.budget.as_deref().map_or(unlimited, |budget| {
             let Admission {
                 quota,
-                growth_quota,
                 growth_bytes,
                 ..
             } = budget.admission;
@@ -204,11 +188,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             if budget.own.is_final {
                 load.state = load.state.saturating_sub(self.acknowledged_bytes());
             }
-            (load, (quota, growth_quota))
+            (load, quota)
         });
         Gate {
             load,
-            quotas,
+            quota,
             batch_bytes: self.core.config.batch_bytes,
             growth: 0,
             held: None,
@@ -260,7 +244,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let is_held = is_new
             && slot > self.applied()
             && !self.core.learner.is_chosen(slot)
-            && load.room(0) > gate.quotas.0;
+            && load.room(0) > gate.quota;
         if is_new {
             self.want_room(now, load.room(0));
         }
@@ -301,19 +285,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         let smallest = gate.load.plus(0, super::MIN_VALUE_BYTES);
         let room = room_for_growth(smallest, gate.batch_bytes);
-        self.can_get(budget, self.counted_voters(now), room, false)
+        self.can_get(budget, self.counted_voters(now), room)
     }
 
     /// Whether a quorum of `voters` has `room`, or may get it.
-    fn can_get(
-        &self,
-        budget: &Budget<M::Checkpoint>,
-        voters: NodeSet,
-        room: u64,
-        is_deletion: bool,
-    ) -> bool {
+    fn can_get(&self, budget: &Budget<M::Checkpoint>, voters: NodeSet, room: u64) -> bool {
         self.has_quorum(voters, |node| {
-            let report = self.report_of(budget, node, is_deletion);
+            let report = self.report_of(budget, node);
             !report.is_final || report.room >= room
         })
     }
@@ -353,10 +331,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             room_for_growth(load, gate.batch_bytes)
         };
         let (me, voters) = (self.core.config.node, self.counted_voters(now));
-        let is_possible = self.can_get(budget, voters, room, cost.is_deletion);
+        let is_possible = self.can_get(budget, voters, room);
         let is_obstacle = budget.own.is_final && budget.own.room < room;
         let has_successors = self.has_quorum(voters.without(me), |node| {
-            self.report_of(budget, node, cost.is_deletion).room >= room
+            self.report_of(budget, node).room >= room
         });
         let yields = is_obstacle && has_successors && now >= budget.admission.yields_from;
         if !gate.fits(load, || cost.is_deletion) {

@@ -27,8 +27,6 @@ impl RoomReport {
 #[derive(Clone, Hash, Debug, Default)]
 pub(crate) struct PeerRooms {
     reports: BTreeMap<NodeId, RoomReport>,
-    /// The peers of release 0.1.4 that are low on space, and when they last said so.
-    low: BTreeMap<NodeId, Mono>,
 }
 
 impl PeerRooms {
@@ -50,22 +48,7 @@ impl PeerRooms {
             .is_some_and(|old| old.room < report.room)
     }
 
-    /// Whether `peer` can take nothing but deletions, according to a [`Control::LowSpace`].
-    pub fn is_low(&self, peer: NodeId) -> bool {
-        self.low.contains_key(&peer)
-    }
-
-    pub fn on_low_space(&mut self, now: Mono, peer: NodeId) {
-        self.low.insert(peer, now);
-    }
-
-    /// Forgets the shortages that were not reported again within `lifetime`.
-    pub fn expire(&mut self, now: Mono, lifetime: Span) {
-        self.low.retain(|_, at| now - *at <= lifetime);
-    }
-
     pub fn forget(&mut self, peer: NodeId) {
         self.reports.remove(&peer);
-        self.low.remove(&peer);
     }
 }
