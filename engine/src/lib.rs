@@ -111,7 +111,7 @@
 //! | writing a client | [`client`], [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`], and [`offline`] for the files of a stopped replica |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
-//! | testing | [`probe`], [`fact`], [`event`], [`bugs`] |
+//! | testing | [`probe`], [`fact`], [`bugs`] |
 //!
 //! A node wraps a [`Replica`](replica::Replica), which handles typed messages and log records. The
 //! replica is composed of [`roles`], following the decomposition of IronRSL.
@@ -129,7 +129,6 @@ pub mod contract;
 pub mod control;
 pub mod drift;
 pub mod effects;
-pub mod event;
 pub mod fact;
 mod hash;
 pub mod ids;

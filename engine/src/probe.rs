@@ -7,7 +7,6 @@
 use std::hash::{Hash, Hasher};
 
 use crate::bugs::Bug;
-use crate::event::Event;
 use crate::fact::Fact;
 
 /// The hooks that the engine calls. Each node owns a probe.
@@ -25,12 +24,6 @@ pub trait Probe {
 
     /// Reports an instrumentation event. A probe that ignores events does not call `fact`.
     fn fact(&mut self, fact: impl FnOnce() -> Fact);
-
-    /// Reports an instrumentation event of a newer kind. By default, `event` is not called.
-    #[inline(always)]
-    fn event(&mut self, event: impl FnOnce() -> Event) {
-        drop(event);
-    }
 
     /// Returns the outcome of a guard: `correct`, or `buggy` if `bug` is injected. For the injected
     /// bug, each call counts as reached, and as triggered if the two outcomes differ.
@@ -129,7 +122,6 @@ impl Probe for BugInjector {
 pub struct FullProbe<B = BugInjector> {
     bugs: B,
     facts: Vec<Fact>,
-    events: Vec<Event>,
     /// Whether assertions are skipped, so that a run continues past a violation.
     lenient: bool,
 }
@@ -161,7 +153,6 @@ impl<B> FullProbe<B> {
         Self {
             bugs,
             facts: Vec::new(),
-            events: Vec::new(),
             lenient: false,
         }
     }
@@ -176,11 +167,6 @@ impl<B> FullProbe<B> {
     /// Removes and returns the collected [`Fact`]s, oldest first.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Fact> {
         self.facts.drain(..)
-    }
-
-    /// Removes and returns the collected [`Event`]s, oldest first.
-    pub fn take_events(&mut self) -> Vec<Event> {
-        std::mem::take(&mut self.events)
     }
 }
 
@@ -198,11 +184,6 @@ impl<B: Probe> Probe for FullProbe<B> {
     #[inline]
     fn fact(&mut self, fact: impl FnOnce() -> Fact) {
         self.facts.push(fact());
-    }
-
-    #[inline]
-    fn event(&mut self, event: impl FnOnce() -> Event) {
-        self.events.push(event());
     }
 
     #[inline]

@@ -38,7 +38,6 @@ use synod_engine::config::Config;
 use synod_engine::control::Control;
 use synod_engine::drift::DriftBound;
 use synod_engine::effects::{Destination, Effects};
-use synod_engine::event::Event;
 use synod_engine::fact::Fact;
 use synod_engine::ids::{
     Ballot, ClientAddr, ClusterId, CommandPosition, Incarnation, Lsn, NodeId, Sequence, SessionId,
@@ -419,12 +418,25 @@ impl TestCluster {
                 Fact::Repaired { below, .. } => {
                     format!("completes its repair, chosen below {below}")
                 }
+                Fact::MembershipAdopted(next) => format!("enters era {}", next.era()),
+                Fact::ChangeProposed(next) => {
+                    format!("proposes era {} from slot {}", next.era(), next.first_slot)
+                }
+                Fact::TransferStarted(to) => format!("starts a transfer to {to}"),
+                Fact::TransferTimedOut => "gives up its transfer".to_owned(),
+                Fact::StateVerified(below) => format!("verifies its state below {below}"),
+                Fact::StateDisputed(below) => format!("finds its state below {below} disputed"),
+                Fact::StopRecovered(slot) => format!("recovers the stop in slot {slot}"),
+                Fact::StopVoided(slot) => format!("voids the stop in slot {slot}"),
+                Fact::Removed => "is removed".to_owned(),
+                Fact::LeaseHeld { until, .. } => format!("holds a lease until {}", ms(until.0)),
+                Fact::LeaseEnded => "gives up its lease".to_owned(),
+                Fact::LeaseRead => "relies on its lease".to_owned(),
+                Fact::PromiseWithheld(ballot) => format!("withholds its promise from {ballot}"),
+                Fact::StateResumed(below) => format!("resumes its state below {below}"),
                 _ => continue,
             };
             self.out += &format!("  {me} {news}\n");
-        }
-        for event in replica.probe_mut().take_events() {
-            self.out += &format!("  {me} {}\n", show_event(&event));
         }
         self.report_operations(node);
         let host = &mut self.hosts[node];
@@ -633,27 +645,6 @@ fn show_control(control: &Control) -> String {
 /// Shows nanoseconds as whole milliseconds.
 fn ms(nanoseconds: u64) -> String {
     format!("{}ms", nanoseconds / 1_000_000)
-}
-
-fn show_event(event: &Event) -> String {
-    match event {
-        Event::MembershipAdopted(next) => format!("enters era {}", next.era()),
-        Event::ChangeProposed(next) => {
-            format!("proposes era {} from slot {}", next.era(), next.first_slot)
-        }
-        Event::TransferStarted(to) => format!("starts a transfer to {to}"),
-        Event::TransferTimedOut => "gives up its transfer".to_owned(),
-        Event::StateVerified(below) => format!("verifies its state below {below}"),
-        Event::StateDisputed(below) => format!("finds its state below {below} disputed"),
-        Event::StopRecovered(slot) => format!("recovers the stop in slot {slot}"),
-        Event::StopVoided(slot) => format!("voids the stop in slot {slot}"),
-        Event::Removed => "is removed".to_owned(),
-        Event::LeaseHeld { until, .. } => format!("holds a lease until {}", ms(until.0)),
-        Event::LeaseEnded => "gives up its lease".to_owned(),
-        Event::LeaseRead => "relies on its lease".to_owned(),
-        Event::PromiseWithheld(ballot) => format!("withholds its promise from {ballot}"),
-        other => format!("{other:?}"),
-    }
 }
 
 fn show_reply(reply: &Reply) -> String {

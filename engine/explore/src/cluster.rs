@@ -10,7 +10,6 @@ use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
 use synod_engine::control::Control;
 use synod_engine::effects::{Destination, Effects};
-use synod_engine::event::Event;
 use synod_engine::fact::Fact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Era, Lsn, NodeId, NodeSet};
 use synod_engine::key_value::KeyValue;
@@ -421,23 +420,22 @@ impl Cluster {
     fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), Violation> {
         let at = usize::from(node.0);
         let facts: Vec<Fact> = self.replica(node).probe_mut().drain().collect();
-        let events = self.replica(node).probe_mut().take_events();
         let stand = self.replicas[at].election_state();
         let seen = &mut self.observed[at];
         let before = seen.candidate_ballot.or(seen.leader_ballot);
-        for fact in facts {
-            match fact {
+        for fact in &facts {
+            match *fact {
                 Fact::Promised(ballot) => seen.promised = seen.promised.max(ballot),
                 Fact::Voted {
                     slot,
                     ballot,
-                    value,
+                    ref value,
                 } => {
-                    let cast = AcceptRecord::new(slot, node, ballot, &value);
+                    let cast = AcceptRecord::new(slot, node, ballot, value);
                     seen.holds_change |= cast.change.is_some_and(|(era, _)| era > seen.era);
                     self.model.record_accept(cast);
                 }
-                Fact::Chosen { slot, value } => {
+                Fact::Chosen { slot, ref value } => {
                     let value = digest(&value.0);
                     seen.learned |= learned_bit;
                     if let Some(ballot) = before
@@ -464,13 +462,14 @@ impl Cluster {
             }
         }
         (seen.candidate_ballot, seen.leader_ballot) = (campaigns, leads);
-        for event in events {
-            match event {
-                Event::MembershipAdopted(next) => {
+        // These apply to the new role.
+        for fact in facts {
+            match fact {
+                Fact::MembershipAdopted(next) => {
                     (seen.era, seen.holds_change) = (next.era(), false)
                 }
-                Event::ChangeProposed(_) | Event::StopRecovered(_) => seen.stops |= 1,
-                Event::StopVoided(_) => seen.stops |= 2,
+                Fact::ChangeProposed(_) | Fact::StopRecovered(_) => seen.stops |= 1,
+                Fact::StopVoided(_) => seen.stops |= 2,
                 _ => {}
             }
         }

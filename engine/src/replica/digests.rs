@@ -229,7 +229,7 @@ impl Digests {
             Verdict::Verified => return self.on_verified(below, core),
             Verdict::Disputed if !core.flip(Bug::FirstMismatchHalts, false, true) => {
                 if !self.is_disputed() {
-                    core.probe.event(|| Event::StateDisputed(below));
+                    core.probe.fact(|| Fact::StateDisputed(below));
                     self.disputed_since = now;
                 }
                 self.disputed = self.disputed.max(Some(below));
@@ -254,7 +254,7 @@ impl Digests {
 
     fn on_verified(&mut self, below: Slot, core: &mut Core<impl Probe>) {
         core.statistics.0.digests_verified += 1;
-        core.probe.event(|| Event::StateVerified(below));
+        core.probe.fact(|| Fact::StateVerified(below));
         self.verified = Some(below);
         self.disputed.take_if(|disputed| *disputed <= below);
     }

@@ -118,7 +118,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(super) fn dismiss(&mut self, now: Mono, fx: &mut Effects) {
         if self.eras.dismiss() {
             self.step_down(now, fx);
-            self.core.probe.event(|| Event::Removed);
+            self.core.probe.fact(|| Fact::Removed);
         }
     }
 
@@ -146,8 +146,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let was_leader = self.core.leads().is_some();
         self.name_successor(now, membership.voter_nodes());
         self.step_down(now, fx);
-        let adopted = || Event::MembershipAdopted(membership.clone());
-        self.core.probe.event(adopted);
+        let adopted = || Fact::MembershipAdopted(membership.clone());
+        self.core.probe.fact(adopted);
         let members = Members::new(self.core.members.me(), membership);
         let old = std::mem::replace(&mut self.core.members, members);
         self.core.members.bug_members(&mut self.core.probe);

@@ -9,7 +9,6 @@ pub(super) use crate::config::Config;
 pub(super) use crate::contract::OrNothing;
 pub(super) use crate::control::Control;
 pub(super) use crate::effects::{Destination, Effects};
-pub(super) use crate::event::Event;
 pub(super) use crate::fact::Fact;
 pub(super) use crate::ids::{Ballot, ClientAddr, CommandPosition, Era, Lsn, NodeId, NodeSet, Slot};
 pub(super) use crate::io::Halt;

@@ -58,7 +58,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         let has_lease = self.lease.is_held(now, &mut self.core.probe);
         if self.bug_read_index_unconfirmed(&reader, has_lease) {
-            self.core.probe.event(|| Event::LeaseRead);
+            self.core.probe.fact(|| Fact::LeaseRead);
             self.answer_read(reader, self.applied(), fx);
             return;
         }

@@ -26,7 +26,7 @@ use synod_adapter::Capabilities;
 use synod_adapter::assert::knob;
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
-use synod_adapter::fact::{Fact, value_hash};
+use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::internal::Platform;
 use synod_adapter::membership::{CommandResult, Deployment, MemberStatus, VersionedFeature};
@@ -38,7 +38,6 @@ use synod_adapter::settings::{EngineSettings, SubjectOption};
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
 use synod_engine::drift::DriftBound;
-use synod_engine::fact::Fact as EngineFact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::internal::set_first_machine_version;
 use synod_engine::io;
@@ -327,16 +326,11 @@ impl FactSource for () {}
 
 impl FactSource for SimProbe {
     fn facts(&mut self, into: &mut Vec<Fact>) {
-        // Most steps produce no events.
-        if !self.facts.is_empty() {
-            into.extend(self.facts.drain(..).map(from_engine_fact));
-        }
+        into.append(&mut self.facts);
     }
 
     fn events(&mut self, into: &mut Vec<Event>) {
-        if !self.events.is_empty() {
-            into.extend(self.events.drain(..).filter_map(events::from_engine_event));
-        }
+        into.append(&mut self.events);
     }
 }
 
@@ -651,62 +645,4 @@ fn halt_output(halt: io::Halt) -> Output {
 
 const fn ballot_pair(ballot: Ballot) -> (u64, u8) {
     (ballot.round, ballot.node.0)
-}
-
-fn from_engine_fact(fact: EngineFact) -> Fact {
-    match fact {
-        EngineFact::Recovered {
-            promised,
-            chosen_below,
-            torn,
-        } => Fact::Recovered {
-            promised: ballot_pair(promised),
-            chosen_below: chosen_below.0,
-            torn,
-        },
-        EngineFact::Promised(ballot) => Fact::Promised(ballot_pair(ballot)),
-        EngineFact::Voted {
-            slot,
-            ballot,
-            value,
-        } => Fact::Voted {
-            slot: slot.0,
-            ballot: ballot_pair(ballot),
-            value: value_hash(&value.0),
-        },
-        EngineFact::Campaigned(ballot) => Fact::Campaigned(ballot_pair(ballot)),
-        EngineFact::Led(ballot) => Fact::Led(ballot_pair(ballot)),
-        EngineFact::SteppedDown(ballot) => Fact::SteppedDown(ballot_pair(ballot)),
-        EngineFact::Chosen { slot, value } => Fact::Chosen {
-            slot: slot.0,
-            value: value_hash(&value.0),
-        },
-        EngineFact::Applied { slot, value, state } => Fact::Applied {
-            slot: slot.0,
-            value: value_hash(&value.0),
-            state,
-        },
-        EngineFact::Installed { below, state } => Fact::Installed {
-            below: below.0,
-            state,
-        },
-        EngineFact::FellBack => Fact::FellBack,
-        EngineFact::Resumed => Fact::Resumed,
-        EngineFact::FoundDamage(file) => Fact::FoundDamage(file),
-        EngineFact::Repairs { is_chosen } => Fact::Repairs { is_chosen },
-        EngineFact::Repaired { ballot, below } => Fact::Repaired {
-            ballot: ballot_pair(ballot),
-            below: below.0,
-        },
-        EngineFact::Executed {
-            place,
-            session,
-            sequence,
-        } => Fact::Executed {
-            slot: place.slot.0,
-            index: place.index,
-            session: session.0,
-            sequence: sequence.0,
-        },
-    }
 }

@@ -15,7 +15,6 @@ use synod_engine::bugs::Bug;
 use synod_engine::codec::membership::encode_change;
 use synod_engine::config::Config;
 use synod_engine::effects::{Destination, Effects};
-use synod_engine::event::Event;
 use synod_engine::fact::Fact;
 use synod_engine::ids::{
     Ballot, ClientAddr, ClusterId, Era, Lsn, NodeId, NodeSet, SessionId, Slot,
@@ -526,19 +525,16 @@ impl ReplicaCell {
     fn observe(&mut self, out: &mut RawOutputs) {
         self.replica.assert_invariants();
         self.replica.drain_controls().for_each(drop);
-        for event in self.replica.probe_mut().take_events() {
-            if let Event::MembershipAdopted(next) = event
-                && next.epoch > 0
-            {
-                let (request, mut fx) = (Message::CatchUp { from: Slot(0) }, Effects::default());
-                self.replica.on_message(NOW, self.node, request, &mut fx);
-                let replies = fx.sends.into_iter().map(|(_, reply)| reply);
-                out.sends
-                    .extend(replies.map(|reply| (Destination::Peers, reply)));
-            }
-        }
-        for fact in self.replica.probe_mut().drain() {
+        for fact in Vec::from_iter(self.replica.probe_mut().drain()) {
             match fact {
+                Fact::MembershipAdopted(next) if next.epoch > 0 => {
+                    let (request, mut fx) =
+                        (Message::CatchUp { from: Slot(0) }, Effects::default());
+                    self.replica.on_message(NOW, self.node, request, &mut fx);
+                    let replies = fx.sends.into_iter().map(|(_, reply)| reply);
+                    out.sends
+                        .extend(replies.map(|reply| (Destination::Peers, reply)));
+                }
                 Fact::Promised(ballot)
                 | Fact::Recovered {
                     promised: ballot, ..

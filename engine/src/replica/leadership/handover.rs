@@ -65,7 +65,7 @@ impl Handover {
     pub fn start(&mut self, now: Mono, target: Option<NodeId>, core: &mut Core<impl Probe>) {
         if let Some(target) = target {
             core.statistics.0.transfers += 1;
-            core.probe.event(|| Event::TransferStarted(target));
+            core.probe.fact(|| Fact::TransferStarted(target));
         }
         self.transfer = Some(Transfer {
             target,
@@ -126,7 +126,7 @@ impl Handover {
         }
         if transfer.target.is_some() {
             core.statistics.0.transfer_timeouts += 1;
-            core.probe.event(|| Event::TransferTimedOut);
+            core.probe.fact(|| Fact::TransferTimedOut);
         }
         self.end(TransferOutcome::TimedOut, core);
         transfer.is_final

@@ -103,7 +103,7 @@ impl LeaseGrantor {
         let is_bound = now < self.bound_until(ballot.node);
         let withholds = is_bound && ballot >= core.promised();
         if withholds {
-            core.probe.event(|| Event::PromiseWithheld(ballot));
+            core.probe.fact(|| Fact::PromiseWithheld(ballot));
         }
         core.flip(Bug::PromiseDuringGrantedLease, withholds, false)
     }
@@ -131,7 +131,7 @@ impl LeaseGrantor {
         let is_bound = now < self.bound_until(ballot.node);
         let delays = probe.flip(Bug::CandidateIgnoresOwnGrant, is_bound, false);
         if delays {
-            probe.event(|| Event::PromiseWithheld(ballot));
+            probe.fact(|| Fact::PromiseWithheld(ballot));
         }
         self.delayed_campaign = delays.then_some(ballot);
         delays

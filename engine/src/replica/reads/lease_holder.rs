@@ -139,7 +139,7 @@ impl LeaseHolder {
         if let Some(lease) = lease.filter(|lease| until > lease.until) {
             lease.until = until;
             let ballot = lease.ballot;
-            probe.event(|| Event::LeaseHeld { ballot, until });
+            probe.fact(|| Fact::LeaseHeld { ballot, until });
         }
     }
 
@@ -165,7 +165,7 @@ impl LeaseHolder {
         self.release_grantors(core);
         if let Some(lease) = self.lease.take() {
             self.injected.on_end(&lease);
-            core.probe.event(|| Event::LeaseEnded);
+            core.probe.fact(|| Fact::LeaseEnded);
         }
     }
 

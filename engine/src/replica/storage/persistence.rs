@@ -80,7 +80,7 @@ impl<M: StreamingStateMachine> Persistence<M, M::Checkpoint> {
                 let below = head.applied_below();
                 self.committed_below = below;
                 executor.set_head(head);
-                probe.event(|| Event::StateResumed(below));
+                probe.fact(|| Fact::StateResumed(below));
             }
             _ if has_snapshot => {}
             _ => (self.reset)(executor.machine_mut()),

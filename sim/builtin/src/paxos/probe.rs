@@ -1,9 +1,10 @@
 //! The probe that the simulator installs in the engine.
 
+use synod_adapter::event::Event;
+use synod_adapter::fact::Fact;
 use synod_adapter::process::ProbeLevel;
 use synod_engine::bugs::Bug;
-use synod_engine::event::Event;
-use synod_engine::fact::Fact;
+use synod_engine::fact::Fact as EngineFact;
 use synod_engine::probe::{BugCount, BugInjector, Probe};
 
 /// A probe whose [`ProbeLevel`] is chosen at run time.
@@ -35,16 +36,9 @@ impl Probe for SimProbe {
     }
 
     #[inline]
-    fn fact(&mut self, fact: impl FnOnce() -> Fact) {
+    fn fact(&mut self, fact: impl FnOnce() -> EngineFact) {
         if self.level.emits_facts() {
-            self.facts.push(fact());
-        }
-    }
-
-    #[inline]
-    fn event(&mut self, event: impl FnOnce() -> Event) {
-        if self.level.emits_facts() {
-            self.events.push(event());
+            super::events::convert(fact(), &mut self.facts, &mut self.events);
         }
     }
 

@@ -42,7 +42,7 @@ impl Reconfiguration {
         );
         let next = Arc::new(next);
         core.proposer.propose_alone(encode_change(&next));
-        core.probe.event(|| Event::ChangeProposed(next.clone()));
+        core.probe.fact(|| Fact::ChangeProposed(next.clone()));
         core.members
             .bug_quorum_changes_early(&next, &mut core.probe);
         self.proposed = Some(next);
@@ -67,12 +67,12 @@ impl Reconfiguration {
             let is_chosen = vote.chosen || known.is_some();
             let is_void = !is_chosen && later.iter().any(|later| later.ballot >= vote.ballot);
             if core.flip(Bug::ConfigBeforeOwnBallotEntry, is_void, false) {
-                core.probe.event(|| Event::StopVoided(slot));
+                core.probe.fact(|| Fact::StopVoided(slot));
                 recovered[index].value = Value::noop();
                 continue;
             }
             return_if!(core.flip(Bug::RecoveredStopIgnored, false, true));
-            core.probe.event(|| Event::StopRecovered(slot));
+            core.probe.fact(|| Fact::StopRecovered(slot));
             recovered.truncate(index + 1);
             core.proposer.stop_recovery_at(slot);
             self.proposed = Some(Arc::new(next));

@@ -33,7 +33,7 @@ impl LeaseHolder {
             let until = Mono(u64::try_from(i128::from(lease.until.0) - jump).unwrap_or(0));
             lease.until = until;
             let ballot = lease.ballot;
-            core.probe.event(|| Event::LeaseHeld { ballot, until });
+            core.probe.fact(|| Fact::LeaseHeld { ballot, until });
         }
     }
 
