@@ -10,12 +10,11 @@ use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
 use crate::command::Value;
-use crate::contract;
 use crate::ids::{Ballot, Lsn, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::safety_contract;
 use crate::time::{Mono, Span};
+use crate::{contract, safety_contract};
 
 /// An action that waits for a durable promise.
 #[derive(Clone, Hash, Debug)]

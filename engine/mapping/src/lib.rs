@@ -20,9 +20,8 @@
 //! the file, or if the memory is poisoned, a store ends this process with `SIGBUS`.
 
 use std::fs::File;
-use std::io;
 use std::ops::Range;
-use std::ptr;
+use std::{io, ptr};
 
 use rustix::io::Errno;
 use rustix::mm::{MapFlags, MsyncFlags, ProtFlags, mmap, msync, munmap};

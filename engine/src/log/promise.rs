@@ -10,7 +10,6 @@ use synod_port::files::{DiskOp, FileName, OpId};
 
 use crate::bugs::Bug;
 use crate::config::SECTOR;
-use crate::contract;
 use crate::ids::{Ballot, DiskTag, Incarnation, NodeId};
 use crate::log::backoff::Backoff;
 use crate::log::boot_ledger::BootLedger;
@@ -21,8 +20,8 @@ use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::sector::{self, u64_at};
 use crate::log::segment::{UnknownFormat, number_in, numbered_name};
 use crate::probe::Probe;
-use crate::safety_contract;
 use crate::time::{Mono, Now, Span};
+use crate::{contract, safety_contract};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
 

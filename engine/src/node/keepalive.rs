@@ -1,7 +1,8 @@
 //! Keepalives, which prevent an election while a slow state machine blocks a node's step.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use synod_port::files::Bytes;
 

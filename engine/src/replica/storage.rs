@@ -14,8 +14,7 @@ use crate::record::logged_commit_index;
 use crate::recovered::Recovered;
 use crate::roles::acceptor::Acceptor;
 use persistence::Persistence;
-use replay::latest_records;
-use replay::{LogContent, log_snapshot_if_ahead};
+use replay::{LogContent, latest_records, log_snapshot_if_ahead};
 use synod_assert::Limit;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {

@@ -8,12 +8,11 @@ mod injected;
 use crate::bugs::Bug;
 use crate::codec::record::OVERHEAD;
 use crate::command::Value;
-use crate::contract;
 use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
-use crate::safety_contract;
 use crate::sorted::SortedDeque;
+use crate::{contract, safety_contract};
 
 /// A value that this acceptor has accepted in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -13,14 +13,13 @@ use std::fmt::{self, Display, Formatter};
 use synod_assert::{Limit, limit};
 
 use crate::bugs::Bug;
-use crate::contract;
 use crate::contract::OrNothing;
 use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::rng::TimeoutRng;
-use crate::safety_contract;
 use crate::time::{Mono, Span};
+use crate::{contract, safety_contract};
 
 /// The most times that the maximum election timeout is doubled after failed campaigns.
 const MAX_BACKOFF_DOUBLINGS: Limit<u32> = limit!("election-doublings", 3, 1..=2);

@@ -22,17 +22,16 @@ use synod_port::files::Bytes;
 
 use crate::bugs::{Bug, return_if};
 use crate::command::Command;
-use crate::contract;
 use crate::fact::Fact;
 use crate::hash::Table;
 use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
 use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
-use crate::safety_contract;
 use crate::sorted::SortedDeque;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
+use crate::{contract, safety_contract};
 use cached_result::{CachedResult, LastResult};
 use injected::{
     ExecutorBugState, bug_dedup_in_leader_memory, bug_no_dedup_at_apply,

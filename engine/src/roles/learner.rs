@@ -6,13 +6,12 @@ mod injected;
 
 use crate::bugs::Bug;
 use crate::command::Value;
-use crate::contract;
 use crate::fact::Fact;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::safety_contract;
 use crate::sorted::SortedDeque;
+use crate::{contract, safety_contract};
 use injected::TallyBugState;
 
 /// The replicas that have acknowledged a slot at the leader's ballot.

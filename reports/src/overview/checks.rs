@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Overview;
 use super::markup::{Limits, sentence, table, text};
-use crate::Family;
 use crate::aliases::CHECKS;
-use crate::ledger;
 use crate::markers::violated_assertion;
 use crate::summary::Failure;
 use crate::table::count;
 use crate::text::missing_input;
+use crate::{Family, ledger};
 
 /// Whether a check could run in a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,8 +3,7 @@
 use super::*;
 use crate::known::tests::known;
 use crate::line::tests::line;
-use crate::summary::SweepOutcome;
-use crate::summary::Vacuity;
+use crate::summary::{SweepOutcome, Vacuity};
 use crate::text::tests::{assert_contains, vacuity_of};
 
 /// Returns the vacuities of `runs` passing runs, in `some` of which `stability` made a comparison.

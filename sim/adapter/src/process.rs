@@ -18,8 +18,7 @@ use crate::assumptions::{Clocks, Disks, Links, majorities};
 use crate::capabilities::{Capabilities, flag_methods};
 use crate::event::Event;
 use crate::fact::Fact;
-use crate::ids::REPLICAS_MAX;
-use crate::ids::{Client, Node};
+use crate::ids::{Client, Node, REPLICAS_MAX};
 use crate::internal::{OperatingSystem, Platform, Runner};
 use crate::log_event::{LogEvent, LogEventKind, ProtocolFamily};
 use crate::membership::{
@@ -27,8 +26,7 @@ use crate::membership::{
 };
 use crate::reads::ReadMode;
 use crate::server::{Task, TaskOutcome};
-use crate::settings::EngineSettings;
-use crate::settings::SubjectOption;
+use crate::settings::{EngineSettings, SubjectOption};
 use crate::workload::DynWorkload;
 
 pub use reader::{

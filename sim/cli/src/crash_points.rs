@@ -14,21 +14,19 @@ use synod_core::world::io_windows::IoWindow;
 use synod_reports::aliases::CHECKS;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
-use synod_sweep::Invocation;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::result_folder::REPRO_FILE;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::source::PlanSource;
+use synod_sweep::{Invocation, scenario_source};
 
-use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, json_document};
 use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{
     self, CommandError, fail, own_command, print, print_stderr, reproducer_arguments,
 };
-use crate::units;
+use crate::{exit, units};
 
 /// The default scenario.
 const DEFAULT_SCENARIO: &str = "storage/crash-points";

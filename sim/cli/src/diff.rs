@@ -19,8 +19,6 @@ use synod_sweep::scenario_source;
 use synod_sweep::seeds::SeedsArgument;
 use synod_sweep::settings::{Artifacts, CheckScope, Settings, Target};
 
-use crate::exit;
-use crate::inspect;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::replay::{self, Purpose};
 use crate::run_selector::{RunSelector, flags_for};
@@ -28,6 +26,7 @@ use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{
     self, CommandError, fail, own_command, print, print_stderr, program_of_sweep,
 };
+use crate::{exit, inspect};
 
 /// Arguments of `diff`.
 #[derive(Args, Clone, Debug)]

@@ -24,13 +24,12 @@ use synod_sweep::shrink::search::round_trip_and_run;
 use synod_sweep::shrink::trial_runner::{TrialRunner, WorkDone};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
-use crate::exit;
 use crate::failure_summary::{cause_sections, filter_for};
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::shrink::USUAL_BUDGET;
 use crate::terminal::{self, CommandError, own_command, print, print_stderr};
-use crate::units;
+use crate::{exit, units};
 
 /// The maximum number of jumps in the failure rate that are reported.
 const JUMPS_MAX: usize = 3;

@@ -9,9 +9,8 @@ use synod_adapter::catalog;
 use synod_sweep::build;
 use synod_sweep::outputs::{NewFiles, is_out_of_space, resolve};
 
-use crate::built_in_servers;
-use crate::exit;
 use crate::terminal::{fail, print, print_stderr, shell_quote};
+use crate::{built_in_servers, exit};
 
 /// Arguments of `new-harness`.
 #[derive(Args, Clone, Debug)]

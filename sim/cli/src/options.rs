@@ -4,17 +4,15 @@ use std::num::NonZero;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::FalseyValueParser;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::{FalseyValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_scenario::choices::Strategy;
-use synod_sweep::Invocation;
 use synod_sweep::pool::Executor;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};
 use synod_sweep::source::PlanSource;
+use synod_sweep::{Invocation, scenario_source};
 
 use crate::units;
 

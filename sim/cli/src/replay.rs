@@ -18,7 +18,6 @@ use synod_reports::reach::is_reach_key;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
-use synod_sweep::build;
 use synod_sweep::job::{JobReport, runner_error};
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::pool::{HarnessError, WorkerPool};
@@ -27,7 +26,7 @@ use synod_sweep::result_folder::{
 };
 use synod_sweep::settings::{Artifacts, Job};
 use synod_sweep::source::ReproMetadata;
-use synod_sweep::{Invocation, report_html};
+use synod_sweep::{Invocation, build, report_html};
 
 use crate::event_filter::EventFilter;
 use crate::failure_summary::{failure_summary, scenario_of};

@@ -5,28 +5,23 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use synod_check::verdict::DETERMINISM;
-use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
+use synod_check::verdict::{CRASH, DETERMINISM, HANG, OUT_OF_MEMORY};
 use synod_core::run::{RunSpec, run};
 use synod_reports::aliases::CHECKS;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::library::split_cell;
 use synod_scenario::plan::run_length;
-use synod_sweep::Invocation;
 use synod_sweep::job::{repro_metadata, run_spec};
-use synod_sweep::memory_limit;
 use synod_sweep::result_folder::REPRO_FILE;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::shrink::trial_runner::TargetFailure;
 use synod_sweep::source::{PlanSource, ReproMetadata};
-use synod_sweep::target_failure;
+use synod_sweep::{Invocation, memory_limit, scenario_source, target_failure};
 
-use crate::exit;
 use crate::options::{RunOptions, jobs};
 use crate::scenario_warnings::print_warnings;
 use crate::terminal::{fail, print_stderr, shell_quote};
-use crate::units;
+use crate::{exit, units};
 
 /// The arguments that select one run.
 #[derive(Args, Clone, Debug)]

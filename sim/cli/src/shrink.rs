@@ -19,8 +19,7 @@ use crate::failure_summary::scenario_of;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, CommandError, own_command, print, print_stderr, reproducer_arguments};
-use crate::units;
-use crate::{exit, interrupt};
+use crate::{exit, interrupt, units};
 
 /// The default `--budget` of `shrink` and `explain`, in millions of events.
 pub(crate) const USUAL_BUDGET: u64 = 60;

@@ -21,10 +21,7 @@ use synod_reports::table::count;
 use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, Status, SweepVerdict};
 use synod_reports::{command, reach};
-use synod_sweep::Invocation;
-use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
-use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputFile, OutputFolder, OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
 use synod_sweep::printable::printable;
@@ -32,14 +29,13 @@ use synod_sweep::result_folder::{
     self, JUNIT_FILE, RUN_INFO_FILE, ResultFolder, RunInfo, overview_file,
 };
 use synod_sweep::results::results;
-use synod_sweep::retention;
 use synod_sweep::run_index::RunIndex;
-use synod_sweep::scenario_source::SelectedScenarios;
-use synod_sweep::scenario_source::find_subject;
+use synod_sweep::scenario_source::{SelectedScenarios, find_subject};
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
 use synod_sweep::shrink_failures::{ShrinkProgress, shrink_failures};
 use synod_sweep::shrink_job::event_budget;
 use synod_sweep::track_file::Comparison;
+use synod_sweep::{Invocation, build, known_failures, retention};
 
 use crate::github_actions::check_step_summary;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};

@@ -6,8 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use synod_check::trace::log_capture::LOG_TARGET;
-use synod_check::trace::log_capture::LogCapture;
+use synod_check::trace::log_capture::{LOG_TARGET, LogCapture};
 use synod_reports::command;
 pub use synod_reports::command::shell_quote;
 use synod_reports::escape::escape_controls;

@@ -9,11 +9,10 @@ use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 use synod_reports::summary::Summary;
 use synod_reports::track::TrackEntry;
-use synod_sweep::bounded_read;
-use synod_sweep::build;
 use synod_sweep::outputs::{OutputFile, OutputGuard};
 use synod_sweep::result_folder::RunInfo;
 use synod_sweep::track_file::{Comparison, Conditions, TrackFile};
+use synod_sweep::{bounded_read, build};
 
 use crate::run_selector::flags_for;
 use crate::terminal::{CommandError, warn};

@@ -6,16 +6,13 @@ use clap::Args;
 use synod_reports::command;
 use synod_reports::correlation::CorrelationTally;
 use synod_reports::summary::{Failure, ResourceUsage};
-use synod_reports::triage::issue;
-use synod_reports::triage::{Issue, SweepDescription};
-use synod_sweep::Invocation;
-use synod_sweep::bounded_read;
+use synod_reports::triage::{Issue, SweepDescription, issue};
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::result_folder::{
     self, SHRUNK_FILE, failure_folder, read_info, stored_fingerprint,
 };
 use synod_sweep::results::results;
-use synod_sweep::stored_details;
+use synod_sweep::{Invocation, bounded_read, stored_details};
 
 use crate::exit;
 use crate::options::{Format, json_document};

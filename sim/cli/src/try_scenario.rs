@@ -8,21 +8,19 @@ use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::aliases::{CHECKS, COUNTERS, SCENARIOS};
 use synod_reports::table::{self, count, grouped};
-use synod_sweep::Invocation;
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
-use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::source::{self, Selection};
+use synod_sweep::{Invocation, scenario_source};
 
-use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::run_selector::{ambiguous_scenario_message, flags_for};
 use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, own_command, print, shell_quote, warn};
-use crate::units;
+use crate::{exit, units};
 
 /// The value of `--bugs` that selects every bug.
 const ALL: &str = "all";

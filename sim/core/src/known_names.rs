@@ -2,10 +2,8 @@
 
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
-use synod_check::verdict::HARNESS;
 use synod_check::verdict::inconclusive::InconclusiveReason;
-use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
-use synod_check::verdict::{DETERMINISM, PORT};
+use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PORT};
 use synod_reports::record::Verdict;
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_scenario::names::{Names, SubjectNames};

@@ -4,15 +4,13 @@ use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use synod_adapter::Capabilities;
 use synod_adapter::assumptions::majorities;
-use synod_adapter::internal::Platform;
-use synod_adapter::internal::Runner;
+use synod_adapter::internal::{Platform, Runner};
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
-    BugInfo, ClientCodec, Clocks, Disks, FileName, Links, LogEventKind, Node, Process,
-    ProtocolFamily, Reader, Setup, Span, Subject, SubjectOption, catalog,
+    BugInfo, Capabilities, ClientCodec, Clocks, Disks, FileName, Links, LogEventKind, Node,
+    Process, ProtocolFamily, Reader, Setup, Span, Subject, SubjectOption, catalog,
 };
 
 use crate::clients::Codec;

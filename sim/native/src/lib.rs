@@ -58,11 +58,9 @@ mod trace;
 mod transcript;
 mod trial;
 
-pub use clients::fuzzing::parse_server_file;
-pub use clients::fuzzing::{decode_http_reply, decode_resp_reply};
+pub use clients::fuzzing::{decode_http_reply, decode_resp_reply, parse_server_file};
 pub use server::install_selected;
-pub use standalone::cpu_caveat;
-pub use standalone::{Ending, Standalone, Streams};
+pub use standalone::{Ending, Standalone, Streams, cpu_caveat};
 pub use status::running;
 
 pub use server::{Server, ServerError};

@@ -8,7 +8,6 @@ use crate::admin::AdminCommands;
 use crate::antithesis::AssertionReader;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
-use crate::frames;
 use crate::kernel::crashes::Crash;
 use crate::kernel::fs::disk::DiskRequest;
 use crate::kernel::fs::{DATA, mount};
@@ -23,7 +22,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{self, Role, ServerLog};
 use crate::startup::Startup;
 use crate::step::{MachineInput, Response, Stimulus};
-use crate::{blame, setup};
+use crate::{blame, frames, setup};
 
 /// The monotonic clock when a server starts. Programs subtract timeouts from it.
 pub(crate) const UPTIME: u64 = 3600 * SECOND;

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
-use synod_adapter::Capabilities;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::internal::{CpuCosts, OperatorFeedback, Platform, RunStatus, Runner};
 use synod_adapter::log_event::LogEventKind;
@@ -16,8 +15,8 @@ use synod_adapter::membership::Deployment;
 use synod_adapter::server::TrialReport;
 use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
-    ClientCodec, Disks, FileName, Links, Node, Process, Reader, Setup, Subject, SubjectOption,
-    catalog,
+    Capabilities, ClientCodec, Disks, FileName, Links, Node, Process, Reader, Setup, Subject,
+    SubjectOption, catalog,
 };
 use synod_external::Engine;
 use synod_scenario::problem::{LoadError, Source};

@@ -18,11 +18,10 @@ use std::ops::Range;
 
 use regex_lite::Regex;
 use serde::{Deserialize, Deserializer, de};
-use synod_adapter::Action;
 use synod_adapter::internal::ReplicaDuty;
 use synod_adapter::internal::feed::{Feed, Feeds};
 use synod_adapter::server::LockAction;
-use synod_adapter::{Call, Node};
+use synod_adapter::{Action, Call, Node};
 pub(crate) use synod_scenario::FaultClass;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;

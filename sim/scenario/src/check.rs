@@ -9,14 +9,13 @@ use toml::Spanned;
 use crate::constants::DEFAULT_REPLICAS;
 use crate::form::{Core, FileForm, Maybe};
 use crate::kinds::Trait;
-use crate::lint;
 use crate::model::{Condition, Scenario, Verb, is_unlimited};
-use crate::overrides;
 use crate::problem::{Problem, Source, sort_by_position};
 use crate::steps::{Extent, StepConverter};
 use crate::units::{Count, Time, show};
 use crate::value::{PerReplica, Ranged};
 use crate::workload::{self, OPERATIONS_MAX};
+use crate::{lint, overrides};
 
 pub use crate::constants::{EVENTS, SEGMENT_UNIT};
 

@@ -7,9 +7,8 @@ use serde::Deserialize;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::choices::Branch;
-use crate::choices::Strategy;
 use crate::choices::crash_point::CrashPoint;
+use crate::choices::{Branch, Strategy};
 use crate::conditions::ConditionForm;
 use crate::deserializer::{deserialize, take};
 use crate::fault::{FaultBudget, NonCoreFault};

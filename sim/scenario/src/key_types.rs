@@ -45,7 +45,9 @@ macro_rules! keywords {
     };
 }
 
-pub(crate) use {concat_keys, keys, keywords};
+pub(crate) use concat_keys;
+pub(crate) use keys;
+pub(crate) use keywords;
 
 pub(crate) const fn total_len(parts: &[&[Key]]) -> usize {
     match parts {

@@ -96,8 +96,7 @@ mod workload;
 
 pub use default_suite::{SERVER_CRASH_POINTS, conflict_warning};
 pub use fault::is_file_pattern;
-pub use fault_class::lifted_assumptions;
-pub use fault_class::{FaultClass, class_of, is_within, tolerated_classes};
+pub use fault_class::{FaultClass, class_of, is_within, lifted_assumptions, tolerated_classes};
 pub use fault_host::{ConsumerSettings, ConsumerStart, Traffic};
 pub use kinds::consumed_feeds;
 pub use knobs::{foreign_knob, knob_values, offer_knobs, planned_knobs};

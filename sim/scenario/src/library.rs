@@ -5,13 +5,12 @@ use std::path::{Path, PathBuf};
 use synod_reports::aliases::SCENARIOS;
 
 use crate::aliases::existing_file;
-use crate::embedded;
 use crate::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
-use crate::matrix;
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source};
 use crate::value::{did_you_mean, nearest};
+use crate::{embedded, matrix};
 
 /// The folder in the current directory whose scenarios take precedence over the built-in ones.
 pub const FOLDER: &str = "scenarios";

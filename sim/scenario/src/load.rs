@@ -15,17 +15,16 @@ use toml::de::DeTable;
 
 use crate::aliases::{existing_file, respell};
 use crate::assignment::{Assignment, SetArgument};
-use crate::check;
 use crate::content_hash::content_hash;
 use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::form::FileForm;
-use crate::lint::{self, subject::ClockDemand};
+use crate::lint::subject::ClockDemand;
+use crate::lint::{self};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
-use crate::prune;
-use crate::validate_keys;
+use crate::{check, prune, validate_keys};
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]

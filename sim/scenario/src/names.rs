@@ -1,7 +1,8 @@
 //! The names of milestones, checks and engines that a scenario may refer to. The crates that define
 //! them depend on this crate, so the caller passes them in.
 
-use synod_adapter::kit::{batching::BATCHING, voters::VOTERS};
+use synod_adapter::kit::batching::BATCHING;
+use synod_adapter::kit::voters::VOTERS;
 use synod_adapter::settings::SubjectOption;
 use synod_reports::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES};
 

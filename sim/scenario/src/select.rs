@@ -5,8 +5,7 @@ use std::fmt;
 
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
-use synod_adapter::ids::REPLICAS_MAX;
-use synod_adapter::ids::{Client, Node};
+use synod_adapter::ids::{Client, Node, REPLICAS_MAX};
 
 use crate::key_types::keywords;
 use crate::units::{Count, Diagnostic};

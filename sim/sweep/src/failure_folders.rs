@@ -6,8 +6,8 @@ use std::path::Path;
 use crate::outputs::OutputFolder;
 use crate::result_folder::{
     EVENT_LOG_FILES, HISTORY_FILE, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE, SHRUNK_REPORT_FILE,
+    failure_folder, read_field,
 };
-use crate::result_folder::{failure_folder, read_field};
 use synod_reports::FailureDetails;
 use synod_reports::summary::Failure;
 

@@ -1,17 +1,14 @@
 //! Executes one job of a sweep: builds the plan, runs it, and collects the requested artifacts.
 
 use crate::pool::HarnessError;
-use crate::scenario_source::SourceError;
-use crate::scenario_source::find_subject;
+use crate::scenario_source::{SourceError, find_subject};
 use serde::{Deserialize, Serialize};
 use synod_adapter::Subject;
 use synod_adapter::internal::Runner;
 use synod_check::trace::event_record::TypedTrace;
 use synod_check::trace::packed_log::EventLog;
 use synod_check::verdict::PORT;
-use synod_core::run::final_verdict::Cause;
-use synod_core::run::final_verdict::Rerun;
-use synod_core::run::final_verdict::decide;
+use synod_core::run::final_verdict::{Cause, Rerun, decide};
 use synod_core::run::{Recording, RunSpec, SecondFaults};
 use synod_reports::line::ResultLine;
 use synod_reports::page::model::Page;
@@ -19,11 +16,7 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::build;
-use crate::entry_counts;
 use crate::invocation::Invocation;
-use crate::known_logs;
-use crate::lost_run;
 use crate::outputs::OutputFolder;
 use crate::page::run as page;
 use crate::result_folder::failure_folder;
@@ -33,6 +26,7 @@ use crate::shrink_job::{ShrinkResult, shrink_and_save};
 use crate::source::{
     LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
 };
+use crate::{build, entry_counts, known_logs, lost_run};
 
 /// The result of a job. [`Job::keep`] selects which artifacts are present.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

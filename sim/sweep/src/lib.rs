@@ -123,8 +123,7 @@ pub use page::witnesses::witnesses;
 pub use shrink::search_threads::SearchThreads;
 pub use shrink::trial::target_failure;
 pub use shrunk_cause::{duplicates, fault_of_audit};
-pub use sweep_origin::local_suite;
-pub use sweep_origin::{engine_of_reproducers, recorded_program};
+pub use sweep_origin::{engine_of_reproducers, local_suite, recorded_program};
 
 #[cfg(test)]
 use synod_builtin as _;

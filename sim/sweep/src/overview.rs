@@ -14,7 +14,6 @@ use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Availability, FailureFiles, Overview, RunSeries};
 use synod_reports::summary::Failure;
 
-use crate::bounded_read;
 use crate::outputs::OutputFolder;
 use crate::result_folder::{
     EVENT_LOG_FILES, HTML_REPORT_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE,
@@ -22,7 +21,7 @@ use crate::result_folder::{
 };
 use crate::results::results;
 use crate::shrunk_cause::duplicates;
-use crate::stored_details;
+use crate::{bounded_read, stored_details};
 
 /// Reads the runs in the result folder `path`.
 ///

@@ -33,8 +33,7 @@ use crate::settings::{CheckScope, Settings};
 use crate::source::Selection;
 use crate::sweep_origin::SweepOrigin;
 use crate::sweep_requests::{requests_of, tolerated_by};
-use crate::{DETAILS_FILE, failure_html};
-use crate::{bounded_read, build, failure_folders, retention};
+use crate::{DETAILS_FILE, bounded_read, build, failure_folders, failure_html, retention};
 
 /// The content of `run.json`: the inputs that determine a sweep's results, and its origin.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

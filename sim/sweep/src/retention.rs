@@ -3,10 +3,9 @@
 //! A folder is deleted only if Synod chose its name, it has no failure, and it holds nothing but the
 //! unchanged files of its sweep. The target of `latest`, and a folder that a sweep has locked, stay too.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
+use std::{fs, io};
 
 use synod_reports::record::Verdict;
 

@@ -15,10 +15,8 @@ use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::load::{Loaded, load_all};
 use synod_scenario::model::Scenario;
-use synod_scenario::plan::EffectKey;
 use synod_scenario::plan::draw::{draw, entry_draws};
-use synod_scenario::plan::reproducer;
-use synod_scenario::plan::{EntryDraw, Plan};
+use synod_scenario::plan::{EffectKey, EntryDraw, Plan, reproducer};
 use synod_scenario::problem::{Problem, Warning};
 use synod_scenario::units::Diagnostic;
 

@@ -18,12 +18,11 @@ use synod_core::world::counters::{Effect, Milestone};
 use synod_reports::Family;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
-use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ProtocolStep, ReplicaTarget, TriggerEvent};
-use synod_scenario::kinds;
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
+use synod_scenario::{conditions, kinds};
 
 use crate::settings::Target;
 
@@ -413,9 +412,7 @@ mod tests {
     use synod_builtin::paxos::Synod;
     use synod_core::ping::Ping;
     use synod_scenario::fault::{CrashTiming, ReplicaTarget};
-    use synod_scenario::plan::Expectation;
-    use synod_scenario::plan::samples;
-    use synod_scenario::plan::{Step, When};
+    use synod_scenario::plan::{Expectation, Step, When, samples};
 
     #[test]
     fn black_box_checking_requires_no_instrumented_milestone() {

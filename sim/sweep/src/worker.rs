@@ -26,12 +26,11 @@ use synod_scenario::plan::run_length;
 use crate::invocation::Invocation;
 use crate::job::execute;
 use crate::lost_run::HUNG_STEP_PREFIX;
-use crate::memory_limit;
 use crate::resource_usage::{own_cpu_time, own_peak_rss};
-use crate::scenario_source;
 use crate::settings::{Job, Settings, Target};
 use crate::source::PlanSource;
 use crate::worker_news::News;
+use crate::{memory_limit, scenario_source};
 
 /// The prefix of a worker's protocol lines.
 pub(crate) const PROTOCOL_PREFIX: &str = "synod-worker ";

@@ -1,6 +1,7 @@
 //! A node with the upkeep of `synod-kv`. While it leads, it also takes locks, and then watches them expire.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use synod_adapter::ids::{Client, Node};

@@ -1,7 +1,8 @@
 //! A background load whose writes are all accounted for: a native client that merges its calls,
 //! and a pipelining RESP client at each node, which makes some of its writes in scripts.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;

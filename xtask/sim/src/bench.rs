@@ -9,11 +9,10 @@ use std::process::Command;
 
 use synod_reports::measurement::Measurement;
 use synod_sweep::bench::{default_suite, single_thread};
-use synod_sweep::build;
 use synod_sweep::pool::Executor;
-use synod_sweep::scenario_source;
 use synod_sweep::settings::Settings;
 use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
+use synod_sweep::{build, scenario_source};
 
 use anyhow::{Context, Error, Result, bail, ensure};
 use xtask::{cargo, pgo, subjects};

@@ -2,7 +2,8 @@
 //!
 //! The node's connections share the blocked thread, so the watchdog opens its own at their first use.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 

@@ -11,8 +11,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use synod_engine::ids::NodeId;
-use synod_engine::membership::ClusterVersion;
-use synod_engine::membership::MAX_NODES;
+use synod_engine::membership::{ClusterVersion, MAX_NODES};
 use synod_host::{Admin, AdminSettings, Cluster, Host, HostBuilder, HostError, Manifest, NodeName};
 
 use super::Result;

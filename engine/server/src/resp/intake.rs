@@ -5,7 +5,8 @@
 //! both sides are stuck, the connection *sheds*: it answers every further command with an error,
 //! which takes only a counter. It cannot resume, because a shed command may have been a `MULTI`.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};

@@ -8,8 +8,7 @@ use std::collections::VecDeque;
 
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::replica::prelude::*;
-use crate::roles::executor::snapshot_loader::LoadError;
-use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::roles::executor::snapshot_loader::{LoadError, SnapshotLoader};
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use injected::bug_install_older_snapshot;
 use log_holds::LogHolds;

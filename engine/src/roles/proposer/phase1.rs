@@ -15,13 +15,12 @@ use super::injected::{
 use super::state::{Phase, Phase1State, Phase2State, PromiseCursor, PromisePage, PromiseProgress};
 use crate::bugs::{Bug, return_if};
 use crate::command::Value;
-use crate::contract;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::safety_contract;
 use crate::time::{Mono, Span};
+use crate::{contract, safety_contract};
 
 /// Describes an entry of a promise for an assertion message.
 fn describe_entry((chosen, ballot): (bool, Ballot)) -> String {

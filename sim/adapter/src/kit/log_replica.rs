@@ -13,8 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::assumptions::{Clocks, Links, majorities};
 use crate::fact::Fact;
-use crate::ids::REPLICAS_MAX;
-use crate::ids::{Client, Node};
+use crate::ids::{Client, Node, REPLICAS_MAX};
 use crate::kit::batching::Batching;
 use crate::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
 use crate::kit::client_codec::{Request, reply, request};

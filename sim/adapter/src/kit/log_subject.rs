@@ -10,11 +10,10 @@ use crate::assumptions::{Clocks, Links};
 use crate::ids::Node;
 use crate::kit::bugs::BUGS;
 use crate::kit::client_codec::PlainCodec;
-use crate::kit::durable_blob;
 use crate::kit::frame::strip_checksum;
 use crate::kit::host::decode_label;
 use crate::kit::log_replica::{LogReplica, ReplicatedLog};
-use crate::kit::voters;
+use crate::kit::{durable_blob, voters};
 use crate::log_event::{LogEventKind, ProtocolFamily};
 use crate::process::{
     BugInfo, Claim, ClientCodec, FactLevel, MessageInfo, Process, Reader, Setup, Subject,

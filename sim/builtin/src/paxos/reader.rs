@@ -30,8 +30,7 @@ mod summaries;
 use crc_fast::crc32_iscsi;
 use synod_adapter::data_loss::{DataLoss, StoredFile};
 use synod_adapter::fact::value_hash;
-use synod_adapter::membership::Configuration;
-use synod_adapter::membership::Deployment;
+use synod_adapter::membership::{Configuration, Deployment};
 use synod_adapter::process::{
     Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, Stop, StorageReader,
 };

@@ -16,8 +16,7 @@ use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
-use crate::trace::event::Event;
-use crate::trace::event::Outcome;
+use crate::trace::event::{Event, Outcome};
 use crate::trace::weak_read::WeakRead;
 
 crate::reasons! {

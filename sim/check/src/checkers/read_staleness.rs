@@ -10,8 +10,7 @@ use synod_adapter::time::Instant;
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, READ_INDEX, Signal, SignalMask};
-use crate::trace::event::Event;
-use crate::trace::event::Outcome;
+use crate::trace::event::{Event, Outcome};
 
 crate::reasons! {
     read_too_stale(node: Replica, slot: Slot) =

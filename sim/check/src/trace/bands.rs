@@ -10,8 +10,7 @@ use synod_adapter::log_event::{LogEvent, Voters};
 use synod_adapter::membership::Configuration;
 use synod_adapter::time::Instant;
 
-use crate::trace::event::Event;
-use crate::trace::event::Stamp;
+use crate::trace::event::{Event, Stamp};
 use crate::trace::pretty::Pretty;
 
 /// The subject of a [`Band`]. Bands with the same subject never overlap.

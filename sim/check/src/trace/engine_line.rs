@@ -5,8 +5,7 @@ use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::ids::Node;
 use synod_adapter::log_event::LogEvent;
 
-use crate::trace::event::Stamp;
-use crate::trace::event::{Event, LogOrigin};
+use crate::trace::event::{Event, LogOrigin, Stamp};
 use crate::trace::event_log::LogDepth;
 use crate::trace::names::OperationNames;
 use crate::trace::pretty::Pretty;

@@ -17,8 +17,7 @@ use synod_port::files::DiskError;
 
 use crate::trace::bands::{Band, BandRecorder};
 use crate::trace::event::{Event, MessageFate, Stamp};
-use crate::trace::fault::FaultIdentity;
-use crate::trace::fault::FaultStage;
+use crate::trace::fault::{FaultIdentity, FaultStage};
 use crate::trace::names::OperationNames;
 use crate::trace::observer::Observer;
 use crate::trace::replica_summary::ReplicaSummaries;

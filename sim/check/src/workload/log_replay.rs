@@ -25,8 +25,7 @@ use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::reason::FailureReason;
-use crate::trace::event::Event;
-use crate::trace::event::Outcome;
+use crate::trace::event::{Event, Outcome};
 
 crate::reasons! {
     applied_other_write(node: Replica, write: Context, number: Number) =

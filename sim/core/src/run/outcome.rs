@@ -19,8 +19,7 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::warnings::UNFINISHED_AUDIT;
 use synod_scenario::choices::Branch;
 use synod_scenario::fault::NonCoreFault;
-use synod_scenario::plan::EffectKey;
-use synod_scenario::plan::Plan;
+use synod_scenario::plan::{EffectKey, Plan};
 
 use super::state::{Run, StatsSnapshot};
 use super::{Exposure, Recording, RunSpec, checks};

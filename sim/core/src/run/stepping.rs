@@ -4,9 +4,8 @@ use synod_adapter::Node;
 use synod_adapter::internal::OperatingSystem;
 use synod_reports::record::RunRecord;
 
-use super::RunOutcome;
 use super::state::{Phase, Run};
-use super::{RunChecker, RunSpec};
+use super::{RunChecker, RunOutcome, RunSpec};
 
 /// A run between two events.
 pub struct SteppedRun<'a> {

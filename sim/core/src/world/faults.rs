@@ -15,13 +15,12 @@ use synod_scenario::kinds::Operation;
 use synod_scenario::plan::HealScope;
 
 use super::cluster::DynCluster;
-use super::consumers;
 use super::counters::Effect;
 use super::disk::{CorruptionKind, CorruptionRequest};
-use super::locks;
 use super::machine::{Command, CrashMode, State};
 use super::nemesis::ActiveFault;
 use super::operator::Operator;
+use super::{consumers, locks};
 
 /// Starts and ends faults of every kind. It may step processes, so a step cannot use it.
 pub(crate) struct FaultInjector<'a, 'o> {

@@ -226,8 +226,7 @@ impl Instrumentation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::World;
-    use crate::world::testing;
+    use crate::world::{World, testing};
     use synod_adapter::time::Instant;
     use synod_builtin::paxos::Synod;
 

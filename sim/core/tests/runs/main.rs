@@ -38,8 +38,7 @@ use synod_core::world::World;
 use synod_core::world::clock::EPOCH;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::SeededSource;
-use synod_scenario::plan::Plan;
-use synod_scenario::plan::samples as testing;
+use synod_scenario::plan::{Plan, samples as testing};
 
 mod audits;
 mod beyond_fault_budget;

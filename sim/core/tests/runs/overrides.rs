@@ -15,11 +15,10 @@ use synod_check::trace::observer::Observer;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check as linearizability;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
-use synod_scenario::choices::SeededSource;
 use synod_scenario::choices::overrides::{
     DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, Topic};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, SeededSource, Topic};
 use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::plan::{Distribution, Network};
 

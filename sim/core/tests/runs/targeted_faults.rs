@@ -12,8 +12,7 @@ use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::fault::FaultStage;
 use synod_check::trace::observer::Observer;
 
-use synod_scenario::choices::PPM_CERTAIN;
-use synod_scenario::choices::SeededSource;
+use synod_scenario::choices::{PPM_CERTAIN, SeededSource};
 use synod_scenario::fault::{
     CrashTiming, Fault, Partition, ProtocolStep, ReleaseEvent, ReplicaTarget, Side, TriggerEvent,
     UnsyncedSurvival,

@@ -11,9 +11,8 @@ use synod_adapter::{Action, Call};
 use super::pipeline::Role;
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::server_file::placeholders::fill;
-use crate::server_file::words;
 use crate::server_file::{
-    ClientRules, EarlierRequest, Encoding, OperationRules, Template, WireProtocol,
+    ClientRules, EarlierRequest, Encoding, OperationRules, Template, WireProtocol, words,
 };
 
 pub(super) struct Request {

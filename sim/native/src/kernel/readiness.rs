@@ -1,9 +1,8 @@
 //! Which operations on an open file would not block.
 
-use super::Kernel;
 use super::descriptors::{CounterKind, Object, OpenFileId};
-use super::signals;
 use super::tasks::ThreadId;
+use super::{Kernel, signals};
 
 pub(super) const READABLE: u32 = (libc::EPOLLIN | libc::EPOLLRDNORM) as u32;
 pub(super) const WRITABLE: u32 = (libc::EPOLLOUT | libc::EPOLLWRNORM) as u32;

@@ -5,14 +5,13 @@ use syscalls::Sysno;
 
 use super::arguments::Address;
 use super::call::{Call, Outcome, Stop, Wait};
-use super::calls;
 use super::calls::table::{self, POLLS, QUIET};
 use super::memory::{MICROSECOND, MILLISECOND};
 use super::net::sessions;
 use super::platform::Trap;
 use super::signals::{self, SignalInfo};
 use super::tasks::{Blocked, Thread, ThreadId};
-use super::{Kernel, debugger, lifecycle};
+use super::{Kernel, calls, debugger, lifecycle};
 use crate::error::RunnerError;
 use crate::transcript;
 

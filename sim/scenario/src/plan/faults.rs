@@ -4,8 +4,7 @@
 //! order of replicas. Roles such as `leader` are kept, and the run resolves them when the fault
 //! starts.
 
-use synod_adapter::ids::REPLICAS_MAX;
-use synod_adapter::ids::{Client, Node};
+use synod_adapter::ids::{Client, Node, REPLICAS_MAX};
 
 use crate::fault::{CrashTiming, Fault, Partition, PartitionShape, ReplicaTarget, Side};
 use crate::fault_spec::{FaultSpec, Value};

@@ -10,12 +10,11 @@ use synod_adapter::catalog;
 use synod_adapter::settings::EngineSettings;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
 
-use crate::choices::Branch;
-use crate::choices::Strategy;
 use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::{
     DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
+use crate::choices::{Branch, Strategy};
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::form::{DiskForm, EngineForm, NetworkForm, Repro, WorkloadForm};
 use crate::plan::reproducer_steps::{format_entries, format_fault, write_step};

@@ -5,12 +5,13 @@ use std::iter::repeat_n;
 use synod_adapter::Action;
 use synod_adapter::process::Subject;
 use synod_scenario::adaptive::{add_thresholds, retain_random_faults};
+use synod_scenario::kinds::Trait;
 use synod_scenario::log_medium::LogMedium;
 use synod_scenario::model::Scenario;
+use synod_scenario::offer_knobs;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::reads::LeaderReads;
 use synod_scenario::value::{Choice, Ranged};
-use synod_scenario::{kinds::Trait, offer_knobs};
 use toml::Spanned;
 
 use super::reads::{REPLICA_READS, offers};

@@ -17,15 +17,13 @@ use synod_check::trace::observer::Observer;
 use synod_check::verdict::run_checker::RunChecker;
 use synod_core::run::{RunSpec, run};
 
-use synod_core::world::World;
-use synod_core::world::ping_benchmark;
+use synod_core::world::{World, ping_benchmark};
 use synod_reports::measurement::Measurement;
 use synod_reports::record::Verdict;
 use synod_scenario::choices::SeededSource;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::samples;
-use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
+use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan, samples};
 
 use crate::resource_usage::own_cpu_time;
 

@@ -6,8 +6,7 @@ use synod_adapter::process::ProbeLevel;
 use synod_check::checkers::fails_without_cluster;
 use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
 use synod_check::checkers::scope::CheckScope;
-use synod_check::verdict::DETERMINISM;
-use synod_check::verdict::HARNESS;
+use synod_check::verdict::{DETERMINISM, HARNESS};
 use synod_core::run::{RunSpec, is_client_visible, run};
 use synod_reports::aliases::CHECKS;
 use synod_reports::record::{RunRecord, Verdict};
@@ -193,8 +192,7 @@ fn evidence_against_engine(
 mod tests {
     use super::*;
     use synod_adapter::time::Span;
-    use synod_scenario::plan::Distribution;
-    use synod_scenario::plan::samples;
+    use synod_scenario::plan::{Distribution, samples};
 
     #[test]
     fn round_trip_above_the_timeout_is_detected() {

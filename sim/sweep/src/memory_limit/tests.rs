@@ -13,8 +13,7 @@ use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
 use synod_reports::fingerprint::normalise;
-use synod_scenario::plan::Plan;
-use synod_scenario::plan::samples;
+use synod_scenario::plan::{Plan, samples};
 
 use crate::pool::{Executor, WorkerPool};
 use crate::settings::{Artifacts, Job, Settings, Target};

@@ -6,13 +6,12 @@ use std::path::{Path, PathBuf};
 use synod_adapter::catalog::{self, default_subject};
 use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
-use synod_scenario::conflict_warning;
 use synod_scenario::default_suite::{DefaultSuite, EXCLUDED_FOLDERS};
-use synod_scenario::extends;
 use synod_scenario::library::{Library, resolve_with_warnings, split_cell};
 use synod_scenario::load::Loaded;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw_without_random_faults;
+use synod_scenario::{conflict_warning, extends};
 
 use super::{
     OnDemandSuite, ScenarioSource, SourceError, check_names, find_subject, subject_of, warnings_of,

@@ -11,8 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use synod_check::checkers::filter::EXPECTATION;
-use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_core::run::RunSpec;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};

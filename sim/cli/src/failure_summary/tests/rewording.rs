@@ -13,17 +13,15 @@ use synod_reports::FailureDetails;
 use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Overview, RunSeries};
 use synod_scenario::plan::Plan;
-use synod_sweep::coordinator;
 use synod_sweep::job::{JobReport, execute};
 use synod_sweep::overview::write_page;
 use synod_sweep::pool::Executor;
-use synod_sweep::scenario_source;
 use synod_sweep::scenario_source::SourceError;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
 use synod_sweep::test_support::{NullListener, execution_options, info};
-use synod_sweep::{duplicates, report_html};
+use synod_sweep::{coordinator, duplicates, report_html, scenario_source};
 
 use crate::gdb::AttachPoint;
 

@@ -15,8 +15,7 @@ use crate::world::counters::{Effect, Milestone};
 use crate::world::digest::DigestTag;
 use crate::world::faults::old_copies;
 use crate::world::machine::{INBOX_MAX, QueuedInput, SessionChange, SessionNotice, State};
-use crate::world::nemesis::RunPhase;
-use crate::world::nemesis::SCRIPT_RESTART;
+use crate::world::nemesis::{RunPhase, SCRIPT_RESTART};
 use crate::world::scheduled_event::{OpKind, Packet, PendingDiskOp, SessionTimer};
 
 impl DynCluster<'_> {

@@ -2,7 +2,6 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use synod_adapter::DiskError;
 use synod_adapter::assert::collector::{self, Kind};
 use synod_adapter::assert::internal::knobs;
 use synod_adapter::ids::Node;
@@ -10,24 +9,23 @@ use synod_adapter::internal::{Activity, Observation};
 use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
 use synod_adapter::time::Span;
-use synod_adapter::workload;
+use synod_adapter::{DiskError, workload};
 use synod_check::trace::event::Event;
 use synod_port::files::{DiskOp, OpId};
 use synod_scenario::fault::ReleaseEvent;
 
 use super::DynCluster;
 use crate::watchdog;
-use crate::world::consumers;
 use crate::world::counters::{Effect, Milestone};
 use crate::world::digest::DigestTag;
 use crate::world::faults::divergence;
-use crate::world::lend;
 use crate::world::lifecycle::pending_crashes::TriggeredCrash;
 use crate::world::machine::CrashTrigger;
 use crate::world::nemesis::RunPhase;
 use crate::world::operator::log::DiskIdentity;
 use crate::world::trackers::steps::ReplicaCondition;
 use crate::world::triggers::{TriggerMatcher, is_write_ack, matching_stores};
+use crate::world::{consumers, lend};
 
 /// The reason that the remaining outputs of a step are discarded.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,8 +4,7 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_scenario::choices::{FaultSite, Topic};
-use synod_scenario::fault::CrashTiming;
-use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::fault::{CrashTiming, ReplicaTarget};
 
 use super::Lifecycle;
 use super::losses::{count_lost_data, count_torn_writes};

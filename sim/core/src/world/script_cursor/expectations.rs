@@ -5,9 +5,7 @@ use synod_adapter::process::{FactLevel, Subject};
 use synod_adapter::workload::OperationKind;
 use synod_linearizability::history::operation::Text;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::Expectation;
-use synod_scenario::plan::Verb;
-use synod_scenario::plan::{ExpectedLag, ExpectedValue};
+use synod_scenario::plan::{Expectation, ExpectedLag, ExpectedValue, Verb};
 
 use super::leadership::{acting_leader, claims_leadership};
 use super::{Running, exposes_role};

@@ -4,8 +4,7 @@
 use synod_adapter::ids::Node;
 use synod_check::trace::event::Outcome;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::ExpectedLag;
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan};
+use synod_scenario::plan::{Expectation, ExpectedLag, ExpectedOutcome, Plan};
 
 use super::Running;
 use super::leadership::claims_leadership;

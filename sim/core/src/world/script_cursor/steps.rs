@@ -13,10 +13,9 @@ use synod_scenario::fault::{CrashTiming, Fault, ReplicaTarget};
 use synod_scenario::kinds::Trait;
 use synod_scenario::plan::{EffectKey, ExpectedOutcome, Plan, Verb};
 
+use super::expectations::is_observable;
 use super::probe::Probe;
-use super::{
-    Phase, Running, ScriptCursor, expectations::is_observable, explanation, quantified_replicas,
-};
+use super::{Phase, Running, ScriptCursor, explanation, quantified_replicas};
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::expectation_text;
 use crate::world::faults::FaultInjector;

@@ -6,7 +6,8 @@
 use std::ops::Range;
 
 use synod_adapter::ids::{Node, REPLICAS_MAX};
-use synod_adapter::kit::{batching::BATCHING, voters::VOTERS};
+use synod_adapter::kit::batching::BATCHING;
+use synod_adapter::kit::voters::VOTERS;
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::time::{Instant, Span};
 use synod_check::reason::FailureReason;

@@ -6,12 +6,11 @@ mod process;
 use std::collections::BTreeSet;
 
 use super::inode::{Inode, InodeId, Kind, Volume};
-use crate::kernel::Kernel;
 use crate::kernel::arguments::Fd;
 use crate::kernel::call::Call;
 use crate::kernel::descriptors::{CounterKind, Object, OpenFileId};
 use crate::kernel::tasks::ThreadId;
-use crate::kernel::text;
+use crate::kernel::{Kernel, text};
 
 pub(crate) use self::machine::{FILES as MACHINE_FILES, RELEASE};
 pub(crate) use self::process::{FILES as PROCESS_FILES, RESIDENT_BYTES};

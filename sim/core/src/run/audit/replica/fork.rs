@@ -11,8 +11,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use synod_scenario::fault::NonCoreFault;
 
-use crate::run::audit::requests::AuditRound;
-use crate::run::audit::requests::QuorumReadResult;
+use crate::run::audit::requests::{AuditRound, QuorumReadResult};
 use crate::world::clients::checks::READS_PER_PERIOD;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::cluster::DynCluster;
