@@ -20,13 +20,11 @@ struct Contribution {
 }
 
 /// Renders all tables for a terminal.
-#[must_use]
 pub fn text(rows: &[HuntRow]) -> String {
     render(rows, table::plain, str::to_owned)
 }
 
 /// Renders all tables as Markdown.
-#[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
     render(rows, text_table, markdown_text)
 }

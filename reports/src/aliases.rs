@@ -19,20 +19,17 @@ pub struct Aliases(&'static [(&'static str, &'static str)]);
 
 impl Aliases {
     /// Returns the standard spelling of `name`.
-    #[must_use]
     pub fn shown(self, name: &str) -> &str {
         let pair = self.0.iter().find(|(stored, _)| *stored == name);
         pair.map_or(name, |(_, shown)| shown)
     }
 
     /// Returns the standard spellings of `names`, separated by commas.
-    #[must_use]
     pub fn list(self, names: &[impl AsRef<str>]) -> String {
         Vec::from_iter(names.iter().map(|name| self.shown(name.as_ref()))).join(", ")
     }
 
     /// Returns the stored spelling of `name`.
-    #[must_use]
     pub fn stored(self, name: &str) -> &str {
         let pair = self.0.iter().find(|(_, shown)| *shown == name);
         pair.map_or(name, |(stored, _)| stored)
@@ -40,7 +37,6 @@ impl Aliases {
 }
 
 /// Names a run for people, such as `safety/mixed-faults-3 seed 7`.
-#[must_use]
 pub fn run_name(scenario: &str, seed: u64) -> String {
     format!("{} seed {seed}", SCENARIOS.shown(scenario))
 }

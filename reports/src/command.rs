@@ -20,20 +20,17 @@ pub fn install(program: String) {
 }
 
 /// Returns the shell words that precede a subcommand, unless the engine is built in.
-#[must_use]
 pub fn installed() -> Option<&'static str> {
     PROGRAM.get().map(String::as_str)
 }
 
 /// Returns the command that runs `arguments` from the current working directory.
-#[must_use]
 pub fn with(arguments: &str) -> String {
     format!("{} {arguments}", installed().unwrap_or(BUILT_IN))
 }
 
 /// Returns the command that replays `file`, which is beside a report, with `flags`. It has no absolute
 /// path, because reports are moved and published.
-#[must_use]
 pub fn replay_beside_report(file: &str, flags: &str) -> String {
     match installed() {
         Some(program) => format!(
@@ -44,7 +41,6 @@ pub fn replay_beside_report(file: &str, flags: &str) -> String {
 }
 
 /// Quotes `text` as one word for a POSIX shell, if it needs quoting.
-#[must_use]
 pub fn shell_quote(text: &str) -> String {
     let plain = !text.is_empty()
         && text

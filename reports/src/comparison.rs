@@ -132,7 +132,6 @@ impl ComparisonTally {
     }
 
     /// Returns the comparison of the sides with these names.
-    #[must_use]
     pub fn finish(self, names: [&str; 2]) -> Comparison {
         Comparison {
             runs: self.pairs,
@@ -228,10 +227,6 @@ impl SideTotals {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "ratios are shown with three digits"
-)]
 const fn as_float(number: u64) -> f64 {
     number as f64
 }

@@ -117,7 +117,6 @@ impl CorrelationTally {
     }
 
     /// Returns the correlations of each failure, in order of first occurrence.
-    #[must_use]
     pub fn correlations(&self) -> Vec<FailureCorrelations> {
         let all = self.failing.iter();
         all.map(|(name, failing)| self.of(name, failing)).collect()
@@ -169,7 +168,6 @@ impl CorrelationTally {
 
 impl FailureCorrelations {
     /// Describes the correlations, one sentence per line.
-    #[must_use]
     pub(crate) fn sentences(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.without_fault > 0 {

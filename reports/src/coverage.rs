@@ -81,7 +81,6 @@ impl Coverage {
     }
 
     /// Returns the number of pairs of distinct fault kinds that took effect.
-    #[must_use]
     pub fn pairs(&self) -> usize {
         let others = |(one, met): (&String, &BTreeMap<String, u64>)| {
             met.keys().filter(|other| *other != one).count()
@@ -118,7 +117,6 @@ impl CoverageTally {
     }
 
     /// Returns the coverage of the runs added so far.
-    #[must_use]
     pub fn coverage(&self) -> Coverage {
         let mut fault_pairs = self.fault_pairs.clone();
         for (one, met) in &mut fault_pairs {

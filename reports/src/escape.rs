@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 /// Replaces each control character by an escape such as `\u001b`, except for tabs and line ends. A terminal
 /// then shows the character instead of obeying it, and a string in JSON or TOML keeps its value.
-#[must_use]
 pub fn escape_controls(text: &str) -> Cow<'_, str> {
     let is_escaped = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
     if !text.contains(is_escaped) {
@@ -22,7 +21,6 @@ pub fn escape_controls(text: &str) -> Cow<'_, str> {
 
 /// Escapes `text` for an element or a double-quoted attribute. Control characters other than tab
 /// and newline become U+FFFD, since XML 1.0 cannot represent most of them.
-#[must_use]
 pub fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {

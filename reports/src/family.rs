@@ -43,7 +43,6 @@ const PREFIXES: [(Family, &str); 7] = [
 
 impl Family {
     /// Returns the family of a stored key.
-    #[must_use]
     pub fn of(key: &str) -> Self {
         match PREFIXES.iter().find(|(_, prefix)| key.starts_with(prefix)) {
             Some((family, _)) => *family,
@@ -53,7 +52,6 @@ impl Family {
     }
 
     /// Returns the key under which `name` is stored.
-    #[must_use]
     pub fn key(self, name: &str) -> String {
         let key = [self.prefix(), name].concat();
         debug_assert_eq!(Self::of(&key), self, "the key {key} has another family");

@@ -21,7 +21,6 @@ const EVIDENCE_RUNS: u64 = 5;
 /// assert_eq!(FaultEntry::kind_of("kill"), None);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct FaultEntry {
     kind: &'static str,
     place: Place,
@@ -42,14 +41,12 @@ impl FaultEntry {
     };
 
     /// The step at `position`, counted from 1. `line` is 0 if the step comes from `--set`.
-    #[must_use]
     pub const fn step(kind: &'static str, position: usize, line: u32) -> Self {
         let place = Place::Step { position, line };
         Self { kind, place }
     }
 
     /// The nemesis fault at `position`, counted from 1.
-    #[must_use]
     pub const fn nemesis(kind: &'static str, position: usize) -> Self {
         let place = Place::Nemesis { position };
         Self { kind, place }
@@ -62,20 +59,17 @@ impl FaultEntry {
     }
 
     /// The kind of fault if `key` names an entry, and `None` if it names a kind.
-    #[must_use]
     pub fn kind_of(key: &str) -> Option<&str> {
         key.split_once(" (").map(|(kind, _)| kind)
     }
 
     /// Whether `key` names an entry and not a kind.
-    #[must_use]
     pub fn is_key(key: &str) -> bool {
         Self::kind_of(key).is_some()
     }
 
     /// Returns whether an entry that occurs in `planned` of a scenario's `runs` had a fair chance
     /// to take effect. A nemesis fault of low weight may be drawn once or twice and miss by chance.
-    #[must_use]
     pub const fn had_a_fair_chance(planned: u64, runs: u64) -> bool {
         planned >= EVIDENCE_RUNS || planned == runs
     }

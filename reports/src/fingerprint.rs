@@ -25,7 +25,6 @@ pub const BEYOND_CONTRACT: &str = "beyond the contract: ";
 pub(crate) const NOTE: &str = " [note: ";
 
 /// Appends a note about the circumstances of a failure. The note does not change the fingerprint.
-#[must_use]
 pub fn with_note(message: String, note: Option<String>) -> String {
     match note {
         Some(note) if !message.contains(NOTE) => format!("{message}{NOTE}{note}]"),
@@ -42,7 +41,6 @@ fn hash(check: &str, identity: &str) -> u64 {
 
 /// Returns the fingerprint of a failure: the check's name and eight hexadecimal digits. It is safe
 /// to use as a directory name.
-#[must_use]
 pub fn fingerprint(check: &str, identity: &str) -> String {
     with_hash(check, &format!("{:08x}", hash(check, identity)))
 }
@@ -75,7 +73,6 @@ pub fn scoped(unscoped: &str, scenario: &str) -> String {
 /// Removes the seed-specific parts of a message. Numbers with their time units and hexadecimal
 /// words become `#`, and quoted text becomes `"…"`. Repeated phrases, any note, and the description
 /// of an audit's fork are dropped.
-#[must_use]
 pub fn normalise(message: &str) -> String {
     if let Some(rest) = message.strip_prefix(BEYOND_CONTRACT) {
         return format!("{BEYOND_CONTRACT}{}", normalise(rest));
@@ -85,7 +82,6 @@ pub fn normalise(message: &str) -> String {
 }
 
 /// Removes the seed-specific values from an engine's own `text`.
-#[must_use]
 pub fn without_values(text: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     let mut rest = text.chars().peekable();
@@ -197,7 +193,6 @@ fn portable_site(site: &str) -> &str {
 }
 
 /// Splits a panic message from its trailing source location, such as `(engine/src/x.rs:12)`.
-#[must_use]
 pub fn split_site(message: &str) -> (&str, Option<&str>) {
     let split = || {
         let (text, place) = message.trim_end().strip_suffix(')')?.rsplit_once(" (")?;

@@ -12,7 +12,6 @@ const ANNOTATIONS_MAX: usize = 10;
 
 /// Returns one workflow command per annotation. `file_of` maps a scenario's name to its path from
 /// the repository's root, if the scenario is in the repository.
-#[must_use]
 pub fn annotations(
     summary: &Summary,
     verdict: &SweepVerdict,
@@ -64,7 +63,6 @@ fn title_and_message(failure: &Failure) -> String {
 ///
 /// The runner obeys `::` at the start of a line, after any white space, and `##[` anywhere. One
 /// character of each becomes a `\u` escape, which keeps the value of a JSON string.
-#[must_use]
 pub fn without_commands(text: &str) -> String {
     let defuse = |line: &str| {
         if line.trim_start().starts_with("::") {
@@ -79,7 +77,6 @@ pub fn without_commands(text: &str) -> String {
 
 /// Cuts a step summary at a line end so that it fits after `used` bytes of the same step. The
 /// runner discards a summary above 1 MiB.
-#[must_use]
 pub fn step_summary(markdown: &str, used: u64) -> String {
     const BYTES_MAX: u64 = 1 << 20;
     const NOTE: &str = "\nTruncated: the whole summary is `summary.md` in the results.\n";

@@ -133,7 +133,6 @@ impl HuntCounters {
     }
 
     /// Describes a search that did not detect `bug`: its effort, and how close it came.
-    #[must_use]
     pub fn describe_miss(&self, bug: &str) -> String {
         let runs = |number| table::count(number, "run");
         let progress = match (self.reached, self.triggered) {
@@ -163,9 +162,7 @@ impl HuntCounters {
 
 impl HuntRow {
     /// Computes the statistics of a bug from its counters.
-    #[must_use]
     pub fn new(card: &HuntedBug, count: HuntCounters) -> Self {
-        #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
         let [runs, detections] = [count.runs as f64, count.detections as f64];
         let median_seeds = median_runs(count.detections, count.runs);
         Self {
@@ -241,7 +238,6 @@ const HEADING: [&str; 12] = [
 ];
 
 /// Renders the rows as a table for a terminal.
-#[must_use]
 pub fn text(rows: &[HuntRow]) -> String {
     table::plain(
         &HEADING,
@@ -250,7 +246,6 @@ pub fn text(rows: &[HuntRow]) -> String {
 }
 
 /// Renders the rows as a Markdown table.
-#[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
     text_table(
         &HEADING,

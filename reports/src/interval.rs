@@ -12,20 +12,17 @@
 
 /// Returns the two-sided 95 % confidence interval of a rate observed as `hits` in `runs`. It is
 /// `(0, 1)` if there are no runs.
-#[must_use]
 pub(crate) fn ci95(hits: u64, runs: u64) -> (f64, f64) {
     (lower(hits, runs, 0.025), upper(hits, runs, 0.025))
 }
 
 /// Returns the one-sided upper 95 % bound of the rate. Without hits it is `1 - 0.05^(1/runs)`.
-#[must_use]
 pub(crate) fn upper95(hits: u64, runs: u64) -> f64 {
     upper(hits, runs, 0.05)
 }
 
 /// Returns the number of runs that contain a hit with probability 1/2: `ln 2 / -ln(1 - rate)`, and
 /// at least 1. Returns `None` if there are no hits.
-#[must_use]
 pub(crate) fn median_runs(hits: u64, runs: u64) -> Option<f64> {
     match hits {
         0 => None,
@@ -36,7 +33,6 @@ pub(crate) fn median_runs(hits: u64, runs: u64) -> Option<f64> {
 
 /// Returns the median time to detection (Kaplan and Meier, 1958). Each trial is its duration and
 /// whether it ended in a detection. Returns `None` if the median lies beyond all observed times.
-#[must_use]
 pub fn median_time(tries: &[(f64, bool)]) -> Option<f64> {
     let mut tries = tries.to_vec();
     // On a tie, a detection sorts first: the abandoned trial was still searching at that time.
@@ -69,10 +65,6 @@ fn upper(hits: u64, runs: u64, tail: f64) -> f64 {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "a count of runs is far below 2^53"
-)]
 const fn float(count: u64) -> f64 {
     count as f64
 }

@@ -32,7 +32,6 @@ pub struct ReplayCommand {
 
 impl ReplayCommand {
     /// Returns the arguments that select the first run of `failure`.
-    #[must_use]
     pub fn run(&self, failure: &Failure) -> String {
         let own = &failure.scenario;
         let scenario = self
@@ -54,7 +53,6 @@ impl ReplayCommand {
 
 /// The part of a sweep that a summary covers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum SweepPart<'a> {
     /// The whole sweep.
     Whole,
@@ -66,13 +64,11 @@ pub enum SweepPart<'a> {
 }
 
 /// Renders the summary of a whole sweep as `junit.xml`.
-#[must_use]
 pub fn summary(summary: &Summary, again: &ReplayCommand) -> String {
     summary_of(summary, again, SweepPart::Whole)
 }
 
 /// Renders the summary of part of a sweep as `junit.xml`.
-#[must_use]
 pub fn summary_of(summary: &Summary, again: &ReplayCommand, part: SweepPart<'_>) -> String {
     render(
         summary,
@@ -85,7 +81,6 @@ pub fn summary_of(summary: &Summary, again: &ReplayCommand, part: SweepPart<'_>)
 
 /// Like [`summary_of`], with the verdict given. `series` supplies each scenario's own message and
 /// seed for a failure that several scenarios share.
-#[must_use]
 pub fn render(
     summary: &Summary,
     verdict: &SweepVerdict,

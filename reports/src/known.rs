@@ -55,14 +55,12 @@ pub enum Searched {
 
 impl Pattern {
     /// Returns the fingerprint of the runs that have the pattern.
-    #[must_use]
     pub fn fingerprint(&self) -> String {
         scoped(&self.general, &self.regex)
     }
 }
 
 /// Returns whether `text` is a fingerprint and not a check's name, that is, ends in a hash.
-#[must_use]
 pub fn is_fingerprint(text: &str) -> bool {
     let hash = text.rsplit('-').next().unwrap_or_default();
     hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok()
@@ -70,7 +68,6 @@ pub fn is_fingerprint(text: &str) -> bool {
 
 impl KnownFailure {
     /// Returns whether this entry matches a failure in `scenario`. `class` is the verdict's name.
-    #[must_use]
     pub fn matches(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
         let is_same =
             self.fingerprint == fingerprint || self.is_unscoped_form_of(fingerprint, scenario);
@@ -110,7 +107,6 @@ impl KnownFailure {
     }
 
     /// Describes the entry in one line.
-    #[must_use]
     pub fn describe(&self) -> String {
         let Self {
             fingerprint,

@@ -61,7 +61,6 @@ impl LatencyHistogram {
     }
 
     /// Returns the percentiles of the recorded latencies.
-    #[must_use]
     pub fn percentiles(&self) -> LatencyPercentiles {
         LatencyPercentiles {
             count: self.0.len(),

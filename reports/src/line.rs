@@ -34,17 +34,12 @@ pub struct ResultLine {
     pub strategy: Option<String>,
 }
 
-#[expect(
-    clippy::trivially_copy_pass_by_ref,
-    reason = "serde passes a reference"
-)]
 const fn is_false(value: &bool) -> bool {
     !*value
 }
 
 impl ResultLine {
     /// Creates a line that has only a record.
-    #[must_use]
     pub const fn new(record: RunRecord) -> Self {
         Self {
             record,
@@ -61,7 +56,6 @@ impl ResultLine {
     ///
     /// # Panics
     /// Never: a record holds strings, integers and finite numbers.
-    #[must_use]
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a record is plain data")
     }

@@ -19,13 +19,11 @@ const MESSAGE_MAX: usize = 200;
 const NOTE_MAX: usize = 300;
 
 /// Renders the summary. `title` describes the sweep and is plain text.
-#[must_use]
 pub fn summary(summary: &Summary, title: &str) -> String {
     render(summary, &SweepVerdict::of(summary), title)
 }
 
 /// Like [`summary`], with the verdict given.
-#[must_use]
 pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String {
     let mut parts = vec![
         format!("# Synod: {}\n", verdict.status().name()),

@@ -12,20 +12,17 @@ pub const ALWAYS: &str = "always:";
 pub(crate) const LOGGED_ERROR: &str = "logged-error:";
 
 /// Returns the name of the `always` or `unreachable` assertion that a failure violates, if any.
-#[must_use]
 pub(crate) fn violated_assertion<'a>(check: &str, message: &'a str) -> Option<&'a str> {
     // The message has the name between its first two quotes.
     message.split('"').nth(1).filter(|_| check == "always")
 }
 
 /// Returns the key that marks a setting which a run has drawn, such as `cluster.replicas=5`.
-#[must_use]
 pub fn setting_key(name: &str, value: impl std::fmt::Display) -> String {
     format!("{name}={value}")
 }
 
 /// Returns the name of the setting, if `key` comes from [`setting_key`].
-#[must_use]
 pub(crate) fn setting_name(key: &str) -> Option<&str> {
     let (name, _) = key.split_once('=')?;
     (!name.contains(':')).then_some(name)

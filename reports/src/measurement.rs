@@ -24,7 +24,6 @@ pub struct Measurement {
 
 impl Measurement {
     /// Summarises `samples`. All statistics are 0 if there are no samples.
-    #[must_use]
     pub fn new(name: &str, unit: &str, samples: &[f64]) -> Self {
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
@@ -42,7 +41,6 @@ impl Measurement {
 }
 
 /// Renders the results as a table for a terminal.
-#[must_use]
 pub fn text(figures: &[Measurement]) -> String {
     let rows: Vec<_> = figures
         .iter()

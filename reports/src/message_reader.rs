@@ -72,7 +72,6 @@ pub fn known_failures<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<KnownFa
 
 impl FailureDetails {
     /// Recovers the details from the `message` of a failure of `check`.
-    #[must_use]
     pub fn of_message(check: &str, text: &str) -> Self {
         let owned = |part: Option<&str>| part.map(str::to_owned);
         let citations = text.split("` (#").skip(1);

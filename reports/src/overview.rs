@@ -32,7 +32,6 @@ pub const BYTES_MAX: usize = 2_000_000;
 
 /// The content of the page.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Overview<'a> {
     /// The totals of the sweep.
     pub summary: &'a Summary,
@@ -50,7 +49,6 @@ pub struct Overview<'a> {
 
 impl<'a> Overview<'a> {
     /// Creates an overview without files, which lists only the checks that the summary names.
-    #[must_use]
     pub const fn new(summary: &'a Summary, series: &'a RunSeries, title: &'a str) -> Self {
         Self {
             summary,
@@ -63,7 +61,6 @@ impl<'a> Overview<'a> {
     }
 
     /// Renders the page. Long lists are cut, with a note, until it is below [`BYTES_MAX`].
-    #[must_use]
     pub fn html(&self) -> String {
         let mut limits = Limits { rows: 1024 };
         loop {

@@ -7,13 +7,11 @@ use crate::table::{grouped, plain};
 pub(crate) const KNOB_HEADING: [&str; 2] = ["drawn knob", "runs that reached it"];
 
 /// Returns the key that marks a run in which two situations overlapped. With equal names, it marks the one situation.
-#[must_use]
 pub fn overlap_key(one: &str, other: &str) -> String {
     Family::Overlap.key(&format!("{}+{}", one.min(other), one.max(other)))
 }
 
 /// Returns whether a milestone's `key` is that of a knob or an overlap.
-#[must_use]
 pub fn is_reach_key(key: &str) -> bool {
     matches!(Family::of(key), Family::Knob | Family::Overlap)
 }
@@ -71,7 +69,6 @@ pub(crate) fn overlap_table(summary: &Summary) -> String {
 }
 
 /// Renders the tables of the knobs and of the overlaps for a terminal.
-#[must_use]
 pub fn tables(summary: &Summary) -> String {
     let knobs = match &knob_rows(summary)[..] {
         [] => "No run drew a knob.\n".to_owned(),

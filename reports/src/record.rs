@@ -49,7 +49,6 @@ impl Verdict {
     ];
 
     /// Returns the verdict's name in JSON.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Pass => "pass",
@@ -66,7 +65,6 @@ impl Verdict {
     }
 
     /// Returns whether the verdict makes a sweep exit with status 1.
-    #[must_use]
     pub const fn is_failure(self) -> bool {
         matches!(
             self,
@@ -99,7 +97,6 @@ impl Deliveries {
     }
 
     /// Returns a count of 1 for each role whose initial (`l`, `c` or `f`) is in `roles`.
-    #[must_use]
     pub fn from_initials(roles: &str) -> Self {
         let one = |initial| u64::from(roles.contains(initial));
         Self {
@@ -110,14 +107,12 @@ impl Deliveries {
     }
 
     /// Returns the initials of the roles with a non-zero count, such as `lcf`.
-    #[must_use]
     pub fn initials(&self) -> String {
         let some = self.by_role().into_iter().filter(|(_, times)| *times > 0);
         some.filter_map(|(role, _)| role.chars().next()).collect()
     }
 
     /// Returns each role's name and count.
-    #[must_use]
     pub const fn by_role(&self) -> [(&'static str, u64); 3] {
         [
             ("leader", self.leader),
@@ -173,11 +168,6 @@ impl Costs {
     }
 
     /// Returns the messages, bytes and fsyncs per answered operation.
-    #[must_use]
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "ratios are shown with three digits"
-    )]
     pub(crate) fn per_operation(&self) -> [f64; 3] {
         let answered = self.answered.max(1) as f64;
         [self.messages, self.bytes, self.syncs].map(|sum| sum as f64 / answered)
@@ -284,7 +274,6 @@ pub struct RunRecord {
 
 impl RunRecord {
     /// Creates a record with a verdict, no digest, and all counters at zero.
-    #[must_use]
     pub fn blank(scenario: &str, seed: u64, verdict: Verdict) -> Self {
         Self {
             scenario: scenario.to_owned(),
@@ -332,19 +321,16 @@ impl RunRecord {
     }
 
     /// Returns the check that failed, or else the verdict's name.
-    #[must_use]
     pub fn check(&self) -> &str {
         self.check.as_deref().unwrap_or(self.verdict.name())
     }
 
     /// Returns the failure message, which is empty if no check failed.
-    #[must_use]
     pub fn message(&self) -> &str {
         self.message.as_deref().unwrap_or_default()
     }
 
     /// Returns the fingerprint, or the verdict's name if no check failed.
-    #[must_use]
     pub fn fingerprint(&self) -> &str {
         self.fingerprint.as_deref().unwrap_or(self.verdict.name())
     }

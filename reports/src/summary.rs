@@ -59,13 +59,11 @@ impl Verdicts {
     }
 
     /// Returns the count of `verdict`.
-    #[must_use]
     pub const fn of(mut self, verdict: Verdict) -> u64 {
         *self.of_mut(verdict)
     }
 
     /// Returns the number of failing runs, including lost runs.
-    #[must_use]
     pub const fn failed(&self) -> u64 {
         self.safety + self.liveness + self.expectation + self.panic + self.lost
     }
@@ -97,7 +95,6 @@ pub struct Failure {
 
 impl Failure {
     /// Returns whether an entry of `known` matches this failure in `scenario`.
-    #[must_use]
     pub fn is_known(&self, known: &[KnownFailure], scenario: &str) -> bool {
         known
             .iter()
@@ -274,7 +271,6 @@ pub enum SweepOutcome {
 
 impl SweepOutcome {
     /// Returns the result's name in lower case.
-    #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
             Self::Nondeterministic => "nondeterministic",
@@ -399,7 +395,6 @@ impl Summary {
     ///
     /// # Panics
     /// Never: a summary is plain data.
-    #[must_use]
     pub fn to_json(&self) -> String {
         self.to_json_with(&SweepVerdict::of(self))
     }
@@ -408,7 +403,6 @@ impl Summary {
     ///
     /// # Panics
     /// Never: a summary is plain data.
-    #[must_use]
     pub fn to_json_with(&self, verdict: &SweepVerdict) -> String {
         let file = SummaryFile {
             summary: self,
@@ -420,7 +414,6 @@ impl Summary {
     }
 
     /// Returns the resources that the sweep used.
-    #[must_use]
     pub fn cost(&self) -> ResourceUsage {
         ResourceUsage {
             cpu_seconds: self.cpu_seconds,
@@ -431,13 +424,11 @@ impl Summary {
     }
 
     /// Returns the number of runs with a known failure.
-    #[must_use]
     pub fn known_runs(&self) -> u64 {
         self.known.iter().map(|known| known.runs).sum()
     }
 
     /// Returns the result of the runs alone. [`SweepVerdict`] also covers the rest of a sweep.
-    #[must_use]
     pub fn ending(&self) -> SweepOutcome {
         let outcome = |reason: &Reason| match reason.kind.status() {
             // A run in which the simulator panicked also counts as a failed run.
@@ -453,18 +444,15 @@ impl Summary {
     }
 
     /// Returns the runs per CPU minute, or `None` if no CPU time was measured.
-    #[must_use]
     pub fn seeds_per_cpu_minute(&self) -> Option<f64> {
         self.per_cpu_second(self.runs).map(|rate| rate * 60.0)
     }
 
     /// Returns the delivered messages per CPU second, or `None` if no CPU time was measured.
-    #[must_use]
     pub(crate) fn messages_per_cpu_second(&self) -> Option<f64> {
         self.per_cpu_second(self.messages_delivered)
     }
 
-    #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
     fn per_cpu_second(&self, count: u64) -> Option<f64> {
         (self.cpu_seconds > 0.0).then(|| count as f64 / self.cpu_seconds)
     }

@@ -1,7 +1,6 @@
 //! Formats numbers and tables for human readers.
 
 /// Formats an integer with thousands separators: `1,234,567`.
-#[must_use]
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
@@ -15,7 +14,6 @@ pub fn grouped(number: u64) -> String {
 }
 
 /// Formats a value with at least three significant digits: `0.00123`, `4.56`, `12,345`, `1.23 M`.
-#[must_use]
 pub fn rounded(value: f64) -> String {
     let size = value.abs();
     if !value.is_finite() {
@@ -25,11 +23,6 @@ pub fn rounded(value: f64) -> String {
     } else if size >= 999_500.0 {
         format!("{} M", rounded(value / 1e6))
     } else if size >= 99.95 {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "below a million and not negative"
-        )]
         let whole = size.round() as u64;
         format!("{}{}", if value < 0.0 { "-" } else { "" }, grouped(whole))
     } else if size >= 9.995 {
@@ -37,20 +30,13 @@ pub fn rounded(value: f64) -> String {
     } else if size >= 0.9995 {
         format!("{value:.2}")
     } else {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "a small positive number of digits"
-        )]
         let digits = (2.0 - size.log10().floor()).clamp(0.0, 12.0) as usize;
         format!("{value:.digits$}")
     }
 }
 
 /// Formats a size with a decimal unit: `512 B`, `3.40 MB`.
-#[must_use]
 pub fn bytes(count: u64) -> String {
-    #[expect(clippy::cast_precision_loss, reason = "three digits are shown")]
     let value = count as f64;
     match count {
         0..1_000 => format!("{count} B"),
@@ -61,7 +47,6 @@ pub fn bytes(count: u64) -> String {
 }
 
 /// Formats a duration in seconds, minutes, hours or days, depending on its size.
-#[must_use]
 pub fn duration(seconds: f64) -> String {
     match seconds {
         days if days >= 172_800.0 => format!("{} days", rounded(days / 86_400.0)),
@@ -72,7 +57,6 @@ pub fn duration(seconds: f64) -> String {
 }
 
 /// Formats a number and a regular noun: `1 run`, `2 runs`.
-#[must_use]
 pub fn count(number: u64, noun: &str) -> String {
     format!(
         "{} {noun}{}",
@@ -82,7 +66,6 @@ pub fn count(number: u64, noun: &str) -> String {
 }
 
 /// Renders a table for a terminal. Columns are padded, and numeric columns are right-aligned.
-#[must_use]
 pub fn plain(heading: &[&str], rows: &[Vec<String>]) -> String {
     let widths: Vec<usize> = (0..heading.len())
         .map(|column| {
@@ -124,7 +107,6 @@ pub fn plain(heading: &[&str], rows: &[Vec<String>]) -> String {
 }
 
 /// Renders a Markdown table. The cells are Markdown: only `|` and line breaks are escaped.
-#[must_use]
 pub fn markdown(heading: &[&str], rows: &[Vec<String>]) -> String {
     let line = |cells: &mut dyn Iterator<Item = String>| {
         format!("| {} |\n", cells.collect::<Vec<_>>().join(" | "))

@@ -98,14 +98,12 @@ struct MissingFailure {
 
 impl Tally {
     /// Creates an empty tally.
-    #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
     /// Creates an empty tally that accounts for `asked`, and tolerates the `known` failures.
     /// Nondeterminism is never tolerated.
-    #[must_use]
     pub fn of_sweep(known: &[KnownFailure], asked: SweepRequests) -> Self {
         let fresh = known
             .iter()
@@ -150,26 +148,22 @@ impl Tally {
     }
 
     /// Returns the number of failing and nondeterministic runs, excluding known failures.
-    #[must_use]
     pub fn failed(&self) -> u64 {
         let known: u64 = self.known.iter().map(|known| known.runs).sum();
         self.verdicts.failed() + self.verdicts.nondeterministic - known
     }
 
     /// Returns the number of runs added.
-    #[must_use]
     pub const fn runs(&self) -> u64 {
         self.runs
     }
 
     /// Returns the distinct failures, in order of first occurrence.
-    #[must_use]
     pub fn failures(&self) -> &[Failure] {
         &self.failures
     }
 
     /// Returns the representative run of each failure, by fingerprint.
-    #[must_use]
     pub const fn first_runs(&self) -> &BTreeMap<String, ResultLine> {
         &self.first_runs
     }
@@ -294,7 +288,6 @@ impl Tally {
 
     /// Returns the summary. `demands` has each scenario's requirements on its runs as a whole.
     /// Scenarios without an entry have no requirements.
-    #[must_use]
     pub fn finish(
         &self,
         demands: &BTreeMap<String, ScenarioRequirements>,
@@ -475,7 +468,6 @@ pub(crate) fn count_failure<'f>(
 }
 
 /// Returns a group for this run's failure, with a count of zero.
-#[must_use]
 pub fn failure_of(record: &RunRecord) -> Failure {
     Failure {
         fingerprint: record.fingerprint().to_owned(),

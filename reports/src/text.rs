@@ -18,13 +18,11 @@ use crate::verdict::{Status, SweepVerdict};
 
 /// Renders a sweep's result and failures in a few lines. `title` describes the sweep, such as "the
 /// default suite, seeds 0..2000".
-#[must_use]
 pub fn verdict(summary: &Summary, title: &str) -> String {
     render(summary, &SweepVerdict::of(summary), title)
 }
 
 /// Like [`verdict`], with the verdict given. Its warnings are left to the caller.
-#[must_use]
 pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String {
     let mut lines = vec![format!(
         "{} of {title}: {}{}",
@@ -108,7 +106,6 @@ pub(crate) fn missing_input(input: &str) -> &str {
 }
 
 /// Renders the detailed totals of a sweep.
-#[must_use]
 pub fn totals(summary: &Summary) -> String {
     let mut lines = vec![
         format!(
@@ -176,7 +173,6 @@ fn speed(rate: Option<f64>, unit: &str) -> String {
 }
 
 /// Formats the number of runs with each verdict, such as `1,998 pass, 2 safety`.
-#[must_use]
 pub fn verdicts(summary: &Summary) -> String {
     let expected: u64 = summary
         .scenarios
@@ -204,7 +200,6 @@ pub fn verdicts(summary: &Summary) -> String {
 }
 
 /// Describes a sweep's coverage in a few lines. At most `most` uncovered pairs of faults are named.
-#[must_use]
 pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let apart: Vec<String> = coverage
@@ -272,7 +267,6 @@ fn phase_name(phase: &str) -> &str {
 
 /// Lists the message types that some role never received, such as `resign (leader)`. A type that no
 /// replica received has no parentheses.
-#[must_use]
 pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
     let kinds = deliveries.iter().filter_map(|(kind, by_role)| {
         let (kind, by_role) = (MESSAGES.shown(kind), by_role.by_role());
@@ -291,7 +285,6 @@ pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
 }
 
 /// Formats latency percentiles, such as `p50 0.0610 s, p99 2.01 s, max 3.70 s`.
-#[must_use]
 pub fn waits(waits: &LatencyPercentiles) -> String {
     let shown = |micros: u64| duration(Duration::from_micros(micros).as_secs_f64());
     format!(
@@ -303,7 +296,6 @@ pub fn waits(waits: &LatencyPercentiles) -> String {
 }
 
 /// Describes a vacuity in one sentence.
-#[must_use]
 pub fn vacuity(vacuity: &Vacuity) -> String {
     let place = vacuity.scenario.as_deref().map_or_else(
         || "of all scenarios".to_owned(),

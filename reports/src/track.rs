@@ -41,7 +41,6 @@ const METRICS: [&str; 6] = [
 
 impl TrackEntry {
     /// Creates the entry for a sweep at `commit`. `what` describes the sweep.
-    #[must_use]
     pub fn of(summary: &Summary, commit: &str, what: &str) -> Self {
         let failures = summary.failures.iter();
         Self {
@@ -72,7 +71,6 @@ impl TrackEntry {
 
     /// Returns the baseline for this entry: the last of `lines` for the same sweep at another
     /// commit.
-    #[must_use]
     pub fn baseline<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
         let is_before = |line: &&Self| {
             line.what == self.what && line.runs == self.runs && line.commit != self.commit
@@ -81,7 +79,6 @@ impl TrackEntry {
     }
 
     /// Describes each metric that differs from `before` by more than `bound_ppm` parts per million.
-    #[must_use]
     pub fn drift(&self, before: &Self, bound_ppm: u32) -> Vec<String> {
         let costs = [before, self].map(|mark| mark.costs.per_operation());
         let times = [before, self].map(|mark| mark.pace.geometric_means_ms());
@@ -109,7 +106,6 @@ impl TrackEntry {
     ///
     /// # Panics
     /// Never: an entry is plain data.
-    #[must_use]
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("plain data") + "\n"
     }

@@ -55,20 +55,17 @@ pub struct Issue {
 
 impl Issue {
     /// Renders the issue as one Markdown document, with the title as its heading.
-    #[must_use]
     pub fn to_markdown(&self) -> String {
         format!("# {}\n\n{}\n", markdown_text(&self.title), self.body)
     }
 }
 
 /// Returns the marker for a failure's fingerprint.
-#[must_use]
 pub fn marker(fingerprint: &str) -> String {
     format!("synod-fingerprint: {fingerprint}")
 }
 
 /// Drafts an issue whose commands start with `program`. `shrunk` is a reproducer, with the flags that it needs.
-#[must_use]
 pub fn issue(
     program: &str,
     failure: &Failure,
@@ -86,7 +83,6 @@ pub fn issue(
         seed,
         ..
     } = failure;
-    let message = message;
     let phrase = |text: &str| markdown_text(&shortened(text, PHRASE_MAX));
     let (marker, scenario) = (marker(fingerprint), SCENARIOS.shown(scenario));
     let mut body = format!(

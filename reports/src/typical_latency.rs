@@ -34,11 +34,6 @@ impl TypicalLatency {
 
     /// Returns the geometric means, in milliseconds, of the median latency, the 99th percentile
     /// latency and the longest outage. Returns `None` if there are no runs.
-    #[must_use]
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "times are shown with three digits"
-    )]
     pub(crate) fn geometric_means_ms(&self) -> Option<[f64; 3]> {
         let runs = self.runs as f64 * 1e6;
         let mean = |sum: u64| (sum as f64 / runs).exp() / 1e3;
@@ -46,12 +41,6 @@ impl TypicalLatency {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "the logarithm of a positive u64 lies between 0 and 45"
-)]
 fn logarithm(micros: u64) -> u64 {
     ((micros.max(1) as f64).ln() * 1e6).round() as u64
 }

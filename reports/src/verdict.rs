@@ -12,7 +12,6 @@ const HARNESS_CHECK: &str = "harness";
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Status {
     /// Synod itself failed, or could not write its results.
     Broken,
@@ -34,7 +33,6 @@ pub enum Status {
 
 impl Status {
     /// Returns the name in reports and in JSON.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Broken => "broken",
@@ -49,7 +47,6 @@ impl Status {
     }
 
     /// Returns the exit code of `sweep` and `merge`.
-    #[must_use]
     pub const fn exit_code(self) -> u8 {
         match self {
             Self::Broken => 70,
@@ -68,7 +65,6 @@ impl Status {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ReasonKind {
     /// The simulator panicked, no worker started, or a file could not be read or written.
     HarnessError,
@@ -96,7 +92,6 @@ pub enum ReasonKind {
 
 impl ReasonKind {
     /// Returns the status of a sweep whose most serious reason is of this kind.
-    #[must_use]
     pub const fn status(self) -> Status {
         match self {
             Self::HarnessError => Status::Broken,
@@ -121,7 +116,6 @@ impl ReasonKind {
 /// A reason why a sweep did not pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct Reason {
     /// The kind of the reason.
     pub kind: ReasonKind,
@@ -145,7 +139,6 @@ pub struct SweepVerdict {
 
 impl SweepVerdict {
     /// Returns the verdict on the runs. The caller [adds](Self::add) what a summary does not show.
-    #[must_use]
     pub fn of(summary: &Summary) -> Self {
         use ReasonKind as Kind;
         let known = summary.known.iter();
@@ -226,7 +219,6 @@ impl SweepVerdict {
     }
 
     /// Returns the exit code of the command.
-    #[must_use]
     pub const fn exit_code(&self) -> u8 {
         self.exit_code
     }
@@ -237,19 +229,16 @@ impl SweepVerdict {
     }
 
     /// Returns the status of the most serious reason.
-    #[must_use]
     pub const fn status(&self) -> Status {
         self.status
     }
 
     /// Returns the reasons, most serious first. A sweep that passed has none.
-    #[must_use]
     pub fn reasons(&self) -> &[Reason] {
         &self.reasons
     }
 
     /// Returns the warnings.
-    #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }

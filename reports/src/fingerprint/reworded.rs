@@ -53,7 +53,6 @@ fn rows(table: &str) -> impl Iterator<Item = Vec<&str>> {
 
 /// Returns the sentence that identifies failures of `kind`, if a release wrote them as bare text.
 #[doc(hidden)]
-#[must_use]
 pub fn released_template(kind: &str) -> Option<&'static str> {
     let mut rows = KINDS.lines();
     let columns = rows.find_map(|row| row.strip_prefix(kind)?.strip_prefix('\t'))?;

@@ -13,7 +13,6 @@ use crate::{Family, ledger};
 
 /// Whether a check could run in a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Availability {
     /// The check ran whenever it had input, and counted its comparisons.
     Counted,

@@ -11,7 +11,6 @@ const SCENARIOS_SHOWN: usize = 5;
 
 /// The commands and files of one failure. Paths are relative to the page, and need no escaping in a URL.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FailureFiles {
     /// The command that replays the smallest run with this failure.
     pub replay: String,

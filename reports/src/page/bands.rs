@@ -22,7 +22,6 @@ impl Page {
 
 impl Span {
     /// Returns the subject and the value, if the span is a band and not a fault.
-    #[must_use]
     pub fn band(&self) -> Option<(&str, &str)> {
         self.name.strip_prefix(PREFIX)?.split_once(": ")
     }

@@ -34,14 +34,12 @@ const SCRIPT: [&str; 12] = [
 ];
 
 /// Renders the report. Data far from the violation is dropped to stay below [`BYTES_MAX`].
-#[must_use]
 pub fn html(page: &Page) -> String {
     let message = page.message.as_deref().unwrap_or_default();
     render(page, &FailureDetails::of_message("", message))
 }
 
 /// Renders the report of a failure with `details`.
-#[must_use]
 pub fn render(page: &Page, details: &FailureDetails) -> String {
     let script = format!("\"use strict\";\n(() => {{\n{}}})();\n", SCRIPT.concat());
     let legend = serde_json::to_string(&Legend::of(page)).expect("a legend is plain data");

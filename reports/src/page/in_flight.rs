@@ -33,7 +33,6 @@ impl Page {
     }
 
     /// Returns the send event numbers of the messages that are marked as still in flight.
-    #[must_use]
     pub fn in_flight(&self) -> BTreeSet<u64> {
         let marks = self.happenings.iter().filter(|it| self.is_mark(it));
         marks.map(|mark| mark.at.number).collect()

@@ -87,7 +87,6 @@ impl Events {
 }
 
 /// Returns a sentence about the part of the run that the trace of `page` lacks, if there is one.
-#[must_use]
 pub fn omission(page: &Page) -> Option<String> {
     let window = &page.window;
     (window.before + window.behind + page.operations_left_out > 0).then(|| {
@@ -103,7 +102,6 @@ pub fn omission(page: &Page) -> Option<String> {
 }
 
 /// Returns the trace as JSON.
-#[must_use]
 pub fn perfetto(page: &Page) -> String {
     let mut events = Events(r#"{"traceEvents":["#.to_owned());
     names(page).into_iter().for_each(|it| events.push(it));
@@ -274,10 +272,6 @@ fn track(lane: u16) -> u32 {
     u32::from(lane) + 1
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "the format requires microseconds, and an f64 keeps nanosecond precision for days"
-)]
 fn micros(nanos: u64) -> f64 {
     nanos as f64 / 1_000.0
 }

@@ -13,7 +13,6 @@ const HALVINGS_MAX: usize = 40;
 impl Page {
     /// Serialises the page as JSON of at most `bytes` bytes. If no reduction fits, the result has
     /// only the title and the verdict.
-    #[must_use]
     pub(crate) fn json_within(&self, bytes: usize) -> String {
         let mut page = self.clone();
         page.clip(TEXT_MAX);
@@ -44,7 +43,6 @@ impl Page {
     }
 
     /// Returns the event around which data is kept: the violation, or else the end of the run.
-    #[must_use]
     pub fn centre(&self) -> EventPosition {
         self.violation.unwrap_or(self.end)
     }
@@ -157,20 +155,17 @@ impl Page {
 
 impl Message {
     /// Returns the send or, if the send precedes the window, the first delivery.
-    #[must_use]
     pub fn first(&self) -> EventPosition {
         let arrived = self.delivered.first().copied();
         self.sent.or(arrived).unwrap_or_default()
     }
 
     /// Returns the number of the message's events: the send and each delivery.
-    #[must_use]
     pub fn events(&self) -> u64 {
         u64::from(self.sent.is_some()) + self.delivered.len() as u64
     }
 
     /// Returns the event number of [`Self::first`], by which messages are ordered.
-    #[must_use]
     pub fn number(&self) -> u64 {
         self.first().number
     }

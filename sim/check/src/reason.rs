@@ -68,7 +68,6 @@ pub type DetailField = fn(&mut FailureDetails) -> &mut Option<String>;
 
 impl FailureReason {
     #[doc(hidden)]
-    #[must_use]
     pub fn new(
         kind: &'static str,
         template: &'static str,
@@ -115,19 +114,16 @@ impl FailureReason {
     }
 
     /// Creates a reason without a kind. Its fingerprint depends on `text`.
-    #[must_use]
     pub fn text(text: impl Into<String>) -> Self {
         Self(Box::new(Content::Text(text.into())))
     }
 
     /// Combines several reasons, with `separator` between their messages.
-    #[must_use]
     pub fn list(reasons: Vec<Self>, separator: &'static str) -> Self {
         Self(Box::new(Content::List(reasons, separator)))
     }
 
     /// Returns the stable name of the kind. A list has the kind of its first reason.
-    #[must_use]
     pub fn kind(&self) -> Option<&'static str> {
         match &*self.0 {
             Content::Typed { kind, .. } => Some(kind),
@@ -138,7 +134,6 @@ impl FailureReason {
     }
 
     /// Returns what the failure is about.
-    #[must_use]
     pub fn involved(&self) -> Involved {
         let mut involved = Involved::default();
         self.add_to(&mut involved);
@@ -165,7 +160,6 @@ impl FailureReason {
     }
 
     /// Returns the fingerprint of this reason under `check`.
-    #[must_use]
     pub fn fingerprint(&self, check: &str) -> String {
         fingerprint(check, &self.identity())
     }

@@ -56,7 +56,6 @@ impl Phase {
     pub const ALL: [Self; 3] = [Self::Chaos, Self::Recovery, Self::Closing];
 
     /// Returns the phase's name in result files.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Chaos => "chaos",

@@ -52,7 +52,6 @@ pub struct BenchArgs {
 }
 
 /// Runs `synod bench` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
     if !crate::exec::arguments(invocation).is_empty() {
         let message = "`bench` copies runs, so it cannot measure child processes: remove --exec or \

@@ -44,7 +44,6 @@ enum Action {
 }
 
 /// Runs `synod bugs` and returns the exit status.
-#[must_use]
 pub fn run(arguments: &BugsArgs) -> u8 {
     let subject = arguments.subject.as_deref().unwrap_or(default_subject());
     if let Err(error) = find_subject(Some(subject)) {

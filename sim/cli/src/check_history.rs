@@ -221,7 +221,6 @@ fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
 ///
 /// The status is 0 for a linearizable history, 1 for a violation, 2 for unreadable input, 3 if the
 /// budget ran out, 4 if nothing was checked, and 70 if the HTML file cannot be written.
-#[must_use]
 pub fn run(args: &CheckHistoryArgs) -> u8 {
     let options = read_options(args);
     if args.model == ModelArg::TotalQueue {

@@ -109,7 +109,6 @@ pub struct CrashPointsArgs {
 }
 
 /// Runs `synod crash-points` and returns the exit status.
-#[must_use]
 pub(crate) fn run(
     invocation: &Invocation,
     arguments: &CrashPointsArgs,

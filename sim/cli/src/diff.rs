@@ -111,7 +111,6 @@ impl Side {
 }
 
 /// Runs `synod diff` and returns the exit status.
-#[must_use]
 pub fn run(arguments: &DiffArgs, global: &GlobalOptions) -> u8 {
     let halt = terminal::interrupt_flag();
     let tally = match compare(arguments, global) {

@@ -47,7 +47,6 @@ pub enum RunPoint {
 
 impl RunPoint {
     /// Returns whether this point is strictly before `line`.
-    #[must_use]
     pub fn is_before(self, line: &Line) -> bool {
         match self {
             Self::Time(time) => line.time > time,
@@ -89,7 +88,6 @@ pub fn parse_run_point(text: &str) -> Result<RunPoint, RunPointError> {
 
 impl EventFilter {
     /// Returns a filter for the events that involve `slot`.
-    #[must_use]
     pub fn for_slot(slot: u64) -> Self {
         Self {
             slot: Some(slot),
@@ -98,7 +96,6 @@ impl EventFilter {
     }
 
     /// Returns a filter for the operations on `key`.
-    #[must_use]
     pub fn for_key(key: &str) -> Self {
         Self {
             key: Some(key.to_owned()),
@@ -107,7 +104,6 @@ impl EventFilter {
     }
 
     /// Returns a filter for the events that involve a replica or client.
-    #[must_use]
     pub fn for_node(node: &str) -> Self {
         Self {
             node: Some(node.to_owned()),
@@ -125,19 +121,16 @@ impl EventFilter {
     }
 
     /// Returns the value of `--from`.
-    #[must_use]
     pub const fn from(&self) -> Option<RunPoint> {
         self.from
     }
 
     /// Returns the value of `--slot`.
-    #[must_use]
     pub const fn slot(&self) -> Option<u64> {
         self.slot
     }
 
     /// Returns the value of `--key`.
-    #[must_use]
     pub fn key(&self) -> Option<&str> {
         self.key.as_deref()
     }
@@ -147,7 +140,6 @@ impl EventFilter {
     }
 
     /// Returns whether any option is set.
-    #[must_use]
     pub const fn is_set(&self) -> bool {
         self.slot.is_some()
             || self.key.is_some()
@@ -158,7 +150,6 @@ impl EventFilter {
     }
 
     /// Returns whether `line`, whose record is `event`, matches the filter.
-    #[must_use]
     pub fn matches(&self, line: &Line, event: &EventRecord) -> bool {
         let about = &line.about;
         let in_slots = |slot| {
@@ -186,7 +177,6 @@ impl EventFilter {
 
     /// Returns a warning for a filter that matches no line of `log`. For a kind or node that does not
     /// occur, the warning lists those that do.
-    #[must_use]
     pub fn no_match_warning(&self, log: &EventLog) -> String {
         let mut occurring = [(); 2].map(|()| BTreeSet::new());
         for (line, event) in log.entries() {
@@ -206,7 +196,6 @@ impl EventFilter {
     }
 
     /// Returns the slot, key and node filters as command-line options, each with a leading space.
-    #[must_use]
     pub fn options(&self) -> String {
         let slot = self.slot.map(|slot| format!(" --slot {slot}"));
         let key = self.key.as_ref().map(|key| format!(" --key {key}"));

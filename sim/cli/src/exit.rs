@@ -32,7 +32,6 @@ const PRECEDENCE: [u8; 6] = [
 
 /// Returns the status with the highest precedence, or [`PASSED`] if there is none. [`USAGE`] has no
 /// precedence and is ignored.
-#[must_use]
 pub(crate) fn worst(statuses: &[u8]) -> u8 {
     let found = PRECEDENCE
         .into_iter()
@@ -41,7 +40,6 @@ pub(crate) fn worst(statuses: &[u8]) -> u8 {
 }
 
 /// Returns the exit status of one run. `check` is the check that failed, if any.
-#[must_use]
 pub(crate) fn run_status(verdict: Verdict, check: Option<&str>) -> u8 {
     match verdict {
         _ if check == Some(HARNESS_CHECK) => HARNESS,

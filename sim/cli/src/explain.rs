@@ -95,7 +95,6 @@ struct Explanation {
 }
 
 /// Runs the command.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
     let FailingRun {
         spec, goal, origin, ..

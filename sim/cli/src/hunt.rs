@@ -149,7 +149,6 @@ struct JsonRow {
 }
 
 /// Runs `synod hunt` and returns the exit status.
-#[must_use]
 pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
     try_run(arguments, global).unwrap_or_else(|error| error.report())
 }

@@ -31,13 +31,11 @@ pub struct InspectOptions {
 
 impl InspectOptions {
     /// Returns whether `--break` is set, which prints the event log.
-    #[must_use]
     pub const fn has_break(&self) -> bool {
         self.stop.is_some()
     }
 
     /// Returns whether `--state` is set, which prints replica states instead of the event log.
-    #[must_use]
     pub const fn has_state(&self) -> bool {
         self.state.is_some()
     }
@@ -66,7 +64,6 @@ impl InspectOptions {
     }
 
     /// Formats the replica states that `--state` or `--break` request, if any.
-    #[must_use]
     pub fn states(&self, event_log: &EventLog, narrow: &EventFilter) -> String {
         let (moment, lines) = match (self.state, &self.stop) {
             (Some(at), _) => {
@@ -110,7 +107,6 @@ impl InspectOptions {
     }
 
     /// Returns the run that `--diff` names. A seed refers to the scenario of `which`.
-    #[must_use]
     pub fn diff_target(&self, which: &RunSelector) -> Option<RunSelector> {
         let other = self.diff.as_ref()?;
         Some(match other.parse() {
@@ -129,7 +125,6 @@ impl InspectOptions {
 /// Describes where two event logs diverge, each given with its name.
 ///
 /// Lines are compared with `is_same`.
-#[must_use]
 pub fn describe_divergence(
     (first_name, first): (&str, impl Iterator<Item = Line>),
     (second_name, second): (&str, impl Iterator<Item = Line>),

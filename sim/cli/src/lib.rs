@@ -206,7 +206,6 @@ enum Command {
 /// built-in engines.
 ///
 /// A sweep starts its workers by executing the current program again, so call this from `main`.
-#[must_use]
 pub fn main_with(engines: &[&'static dyn Subject]) -> ExitCode {
     if let Err(message) = catalog::register(engines) {
         return ExitCode::from(terminal::fail(exit::USAGE, &message));
@@ -223,7 +222,6 @@ pub fn main_with(engines: &[&'static dyn Subject]) -> ExitCode {
 const VERBOSITY_MAX: u8 = 2;
 
 /// Runs a command line and returns its exit status. The first argument is the program's name.
-#[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let (cli, matches) = match parse(&arguments) {

@@ -40,7 +40,6 @@ pub struct MergeArgs {
 }
 
 /// Runs `synod merge` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
     try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }

@@ -182,7 +182,6 @@ const STATE_MACHINE_FILES: [(&str, &str); 6] = [
 ];
 
 /// Runs `synod new-harness` and returns the exit status.
-#[must_use]
 pub fn run(arguments: &NewHarnessArgs) -> u8 {
     match generate(arguments) {
         Err(error) => {

@@ -88,7 +88,6 @@ pub enum Format {
 
 /// Serialises `value` as JSON with a final newline: on one line for [`Format::Jsonl`], and indented
 /// otherwise.
-#[must_use]
 pub fn json_document(value: &impl Serialize, format: Format) -> String {
     let text = match format {
         Format::Jsonl => serde_json::to_string(value),
@@ -136,7 +135,6 @@ pub struct RunOptions {
 
 impl RunOptions {
     /// Returns the settings for running `scenarios` with these options.
-    #[must_use]
     pub fn settings(&self, scenarios: Vec<String>) -> Settings {
         Settings {
             scenarios,
@@ -192,7 +190,6 @@ pub struct WorkerOptions {
 
 impl WorkerOptions {
     /// Returns the number of workers.
-    #[must_use]
     pub fn jobs(&self) -> usize {
         jobs(self.jobs)
     }
@@ -225,7 +222,6 @@ impl WorkerOptions {
 }
 
 /// Returns the `requested` number of workers, or else the number of cores.
-#[must_use]
 pub fn jobs(requested: Option<NonZero<usize>>) -> usize {
     requested
         .or_else(|| std::thread::available_parallelism().ok())

@@ -25,7 +25,6 @@ pub enum Profile {
 
 impl Profile {
     /// Returns the seed range. `days` is the number of days since 1970-01-01.
-    #[must_use]
     pub const fn seeds(self, days: u64) -> Seeds {
         match self {
             Self::Default => Seeds {
@@ -44,7 +43,6 @@ impl Profile {
     }
 
     /// Returns the time after which no new runs start.
-    #[must_use]
     pub const fn time(self) -> Option<Duration> {
         match self {
             Self::Default => None,
@@ -54,7 +52,6 @@ impl Profile {
     }
 
     /// Returns the number of failing runs that stops the sweep.
-    #[must_use]
     pub const fn max_fail(self) -> Option<u64> {
         match self {
             Self::Pr => Some(10),
@@ -63,7 +60,6 @@ impl Profile {
     }
 
     /// Returns the share of runs that are repeated to check determinism, in parts per million.
-    #[must_use]
     pub const fn verify_ppm(self) -> u32 {
         match self {
             Self::Default => 10_000,
@@ -73,7 +69,6 @@ impl Profile {
     }
 
     /// Returns the budget for shrinking each failure, in millions of events.
-    #[must_use]
     pub const fn shrink(self) -> u64 {
         match self {
             Self::Pr => 0,

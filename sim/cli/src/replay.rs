@@ -104,7 +104,6 @@ struct JsonOutput<'a> {
 }
 
 /// Runs the command.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
     try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }
@@ -277,7 +276,6 @@ fn spec_of(arguments: &ReplayArgs) -> Result<RunSpec, CommandError> {
 }
 
 /// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.
-#[must_use]
 pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
     let record = &replayed.report.line.record;
     match (

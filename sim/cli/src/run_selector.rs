@@ -46,7 +46,6 @@ pub struct FailingRun {
 
 impl RunSelector {
     /// Returns the shell-quoted arguments that select this run with `options`.
-    #[must_use]
     pub fn to_arguments(&self, options: &RunOptions) -> String {
         let seed = self.seed.map(|seed| format!(" --seed {seed}"));
         let options = flags_for(&options.settings(Vec::new()));
@@ -189,7 +188,6 @@ pub fn ambiguous_scenario_message(argument: &str, names: &[&str]) -> String {
 }
 
 /// Returns the shell-quoted flags that recreate `settings`, each with a leading space.
-#[must_use]
 pub fn flags_for(settings: &Settings) -> String {
     let judges = settings
         .judges

@@ -91,7 +91,6 @@ Examples:
   synod scenario schema > scenario-v1.json";
 
 /// Runs a subcommand of `synod scenario` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &GlobalOptions) -> u8 {
     match command {
         ScenarioCommand::Try(arguments) => try_scenario::run(invocation, &arguments, global),

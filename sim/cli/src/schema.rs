@@ -40,7 +40,6 @@ enum Document {
 }
 
 /// Runs `synod schema` and returns the exit status.
-#[must_use]
 pub fn run(arguments: &SchemaArgs) -> u8 {
     match arguments.document {
         Document::Summary => print(SUMMARY),

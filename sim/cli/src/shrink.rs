@@ -73,7 +73,6 @@ pub struct ShrinkArgs {
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the command.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
     try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }

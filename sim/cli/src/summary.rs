@@ -97,7 +97,6 @@ const fn style(status: Status) -> Style {
 }
 
 /// Returns the parts of the commands that replay the failures of the sweep in the folder `path`.
-#[must_use]
 pub fn replay_commands(info: &RunInfo, path: &Path) -> ReplayCommand {
     let once = info.once.iter().map(|(name, _)| name);
     let scenarios = info.scenarios.iter().chain(once);

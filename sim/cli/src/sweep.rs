@@ -194,7 +194,6 @@ const FIXED_ON_RESUME: [&str; 16] = [
 
 /// Returns an error message if the command line combines `--resume` with an argument that a resumed
 /// sweep cannot change.
-#[must_use]
 pub fn resume_conflict(arguments: &ArgMatches) -> Option<String> {
     arguments.value_source("resume")?;
     let is_typed = |id: &&&str| arguments.value_source(id) == Some(ValueSource::CommandLine);
@@ -212,7 +211,6 @@ pub fn resume_conflict(arguments: &ArgMatches) -> Option<String> {
 const RESULTS_ROOT: &str = "target/synod";
 
 /// Runs `synod sweep` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
     let prepared = match &arguments.resume {
         Some(path) => resume(invocation, path),

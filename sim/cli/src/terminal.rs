@@ -102,7 +102,6 @@ pub(crate) fn print_unescaped(text: &str) {
 
 /// Returns the final exit status: [`exit::HARNESS`] if [`print()`] has failed, and otherwise
 /// `status`.
-#[must_use]
 pub fn final_status(status: u8) -> u8 {
     if STDOUT_FAILED.load(Ordering::Relaxed) {
         exit::HARNESS
@@ -131,7 +130,6 @@ fn print_labelled(colour: anstyle::AnsiColor, label: &str, message: &str) {
 }
 
 /// Prints `message` as an error and returns `status`.
-#[must_use]
 pub fn fail(status: u8, message: &str) -> u8 {
     // A rendered scenario error already has the prefix.
     let message = message.strip_prefix("error: ").unwrap_or(message);
@@ -172,7 +170,6 @@ impl CommandError {
     }
 
     /// Prints the error and returns the exit status.
-    #[must_use]
     pub fn report(&self) -> u8 {
         fail(self.status, &self.message)
     }
@@ -226,7 +223,6 @@ pub(crate) fn note(message: &str) {
 
 /// Returns the process-wide flag that Ctrl-C or SIGTERM sets. The first call installs the signal
 /// handler. A second signal exits the process immediately.
-#[must_use]
 pub fn interrupt_flag() -> Arc<AtomicBool> {
     static FLAG: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
         let flag = Arc::new(AtomicBool::new(false));
@@ -241,7 +237,6 @@ pub fn interrupt_flag() -> Arc<AtomicBool> {
 
 /// Returns a progress bar for `length` runs, or a spinner if the number is unknown. It is hidden
 /// with `--no-progress` or `--quiet`, or if standard error is not a terminal.
-#[must_use]
 pub fn progress(global: &GlobalOptions, length: Option<u64>) -> ProgressBar {
     let wanted = !global.no_progress && !global.quiet && std::io::stderr().is_terminal();
     let target = if wanted {
@@ -272,7 +267,6 @@ pub(crate) fn progress_line(global: &GlobalOptions, line: &str) {
 ///
 /// The command is `cargo run` in the workspace that built the program, `synod` if that name
 /// resolves to it through `PATH`, and otherwise the program's path.
-#[must_use]
 pub fn own_command() -> String {
     with_engine(&Invocation::of_catalog(), own_program())
 }

@@ -74,7 +74,6 @@ impl Form {
 }
 
 /// Runs the command.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &TraceArgs, global: &GlobalOptions) -> u8 {
     try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }

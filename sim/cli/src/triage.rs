@@ -45,7 +45,6 @@ pub struct TriageArgs {
 }
 
 /// Runs `synod triage` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> u8 {
     try_run(invocation, arguments).unwrap_or_else(|error| error.report())
 }

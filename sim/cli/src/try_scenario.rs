@@ -107,7 +107,6 @@ pub struct TryArgs {
 }
 
 /// Runs `synod scenario try` and returns the exit status.
-#[must_use]
 pub(crate) fn run(invocation: &Invocation, arguments: &TryArgs, global: &GlobalOptions) -> u8 {
     try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
 }

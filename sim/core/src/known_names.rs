@@ -24,7 +24,6 @@ const NON_CHECK_CAUSES: [&str; 7] = [
 ];
 
 /// Returns the milestones, checks, systems under test and files that this build knows.
-#[must_use]
 pub fn names() -> Names {
     let classes = Verdict::ALL.into_iter().filter(|class| class.is_failure());
     let classes = classes
@@ -59,7 +58,6 @@ fn subject(subject: &dyn Subject) -> SubjectNames {
 }
 
 /// Returns the engine that the built-in scenarios are written for.
-#[must_use]
 pub fn library_subject() -> Option<&'static dyn Subject> {
     catalog::find(synod_scenario::embedded::subject()?)
 }

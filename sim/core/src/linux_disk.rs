@@ -13,7 +13,6 @@ pub struct LinuxDisk(pub Disk);
 
 impl LinuxDisk {
     /// Creates an empty disk of 16 GiB.
-    #[must_use]
     pub fn new(guarantees: Disks) -> Self {
         let mut disk = Disk::formatted(&[], 16 << 30);
         disk.set_guarantees(guarantees);

@@ -14,7 +14,6 @@ const HARNESS_FILES: [&str; 5] = [
 
 /// Whether a panic location, written with forward slashes, is in the harness. Adapters and the
 /// adapter kit count as the system under test.
-#[must_use]
 pub fn is_harness_location(place: &str) -> bool {
     HARNESS_FILES
         .into_iter()
@@ -22,7 +21,6 @@ pub fn is_harness_location(place: &str) -> bool {
 }
 
 /// Whether a panic location is in the crate that has `file` directly in its `src` folder.
-#[must_use]
 pub fn is_in_crate(place: &str, file: &str) -> bool {
     let folder = file.trim_end_matches(|c| c != '/' && c != '\\');
     place.starts_with(&folder.replace('\\', "/"))

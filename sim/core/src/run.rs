@@ -112,7 +112,6 @@ pub struct RunSpec {
 
 impl RunSpec {
     /// Creates a run of `subject`, with all checks and no injected bug.
-    #[must_use]
     pub fn new(subject: &'static dyn Subject, plan: Plan) -> Self {
         Self {
             plan,
@@ -128,7 +127,6 @@ impl RunSpec {
     }
 
     /// Returns the same run of another system under test.
-    #[must_use]
     pub fn with_subject(&self, subject: &'static dyn Subject) -> Self {
         Self {
             subject,
@@ -146,7 +144,6 @@ impl RunSpec {
     }
 
     /// Executes the run, and returns inputs that give its outcome without the second-fault audit.
-    #[must_use]
     pub fn without_second_faults(&self) -> Self {
         let exposure = catch_panic(|| run(self).exposure).ok().flatten();
         Self {
@@ -196,7 +193,6 @@ impl RunSpec {
 }
 
 /// Returns the configuration of the replicas of `plan`, with full instrumentation and no injected bug.
-#[must_use]
 pub fn setup_of(plan: &Plan) -> Setup {
     Setup {
         cluster: CLUSTER_ID,
@@ -211,7 +207,6 @@ pub fn setup_of(plan: &Plan) -> Setup {
 ///
 /// Returns the raw verdict, so a failure that the scenario expects is still a failure. For the
 /// verdict that a sweep reports, use [`final_verdict::decide`].
-#[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
     if let Some(message) = invalid_declaration(spec.subject, &spec.setup()) {
         let failure = RunFailure::new(Verdict::Panic, PORT, FailureReason::text(message));
@@ -282,7 +277,6 @@ fn run_branching(spec: &RunSpec, new_checker: &dyn Fn() -> RunChecker) -> RunOut
 
 /// Runs a plan and returns the random decisions for each message and disk operation, as overrides
 /// that reproduce them.
-#[must_use]
 pub fn decisions(spec: &RunSpec) -> Vec<Override> {
     let mut run = Run::start(spec, spec.checker());
     run.world.cluster_mut().ctx.overrides.start_recording();
@@ -294,7 +288,6 @@ pub fn decisions(spec: &RunSpec) -> Vec<Override> {
 }
 
 /// Runs a plan with `oracle` in place of the standard trace checkers.
-#[must_use]
 pub fn run_with_checker<J: TestOracle>(spec: &RunSpec, oracle: J) -> RunOutcome {
     Run::completed(spec, oracle).into_outcome(spec)
 }

@@ -66,7 +66,6 @@ impl Drop for StepGuard {
 
 /// Publishes a step of replica `node`. `event` is the number of the next event in the event log.
 #[inline]
-#[must_use]
 pub(crate) fn begin_step(node: u8, event: u64) -> StepGuard {
     let number = STEPS_STARTED.load(Ordering::Relaxed) + 1;
     STEPS_STARTED.store(number, Ordering::Relaxed);
@@ -79,7 +78,6 @@ pub(crate) fn begin_step(node: u8, event: u64) -> StepGuard {
 }
 
 /// Returns the running step, or `None` between steps.
-#[must_use]
 pub fn current_step() -> Option<Step> {
     let step = CURRENT_STEP.load(Ordering::Relaxed);
     let [node, ..] = step.to_le_bytes();

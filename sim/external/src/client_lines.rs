@@ -8,7 +8,6 @@ use synod_adapter::{Call, ClientReply, Node};
 use crate::clients::{Reply, Request};
 
 /// Returns the body of a request to an engine that has `feeds`.
-#[must_use]
 pub fn request_body(sequence: u64, answered_below: u64, call: &Call, feeds: Feeds) -> Value {
     serde_json::json!(Request::new(sequence, answered_below, call, feeds))
 }

@@ -120,7 +120,6 @@ impl Engine {
     }
 
     /// Returns the engine that was [installed](Self::install), if any.
-    #[must_use]
     pub fn installed() -> Option<&'static Self> {
         let mut runners = catalog::all().filter_map(Subject::runner);
         runners.find_map(|runner| runner.installed_engine()?.downcast_ref())
@@ -131,13 +130,11 @@ impl Engine {
     }
 
     /// Returns the time limit of a step.
-    #[must_use]
     pub const fn step_timeout(&self) -> Duration {
         self.0.pool.step_timeout
     }
 
     /// Returns the process ids of the children that wait for their next boot.
-    #[must_use]
     pub fn idle_children(&self) -> Vec<u32> {
         self.0.pool.idle().iter().map(|child| child.id()).collect()
     }

@@ -17,7 +17,6 @@ static ORPHANED: Mutex<Duration> = Mutex::new(Duration::ZERO);
 
 /// Returns the CPU time of the descendants that this process has not waited for: the idle children
 /// of the installed engine, and those from [`record_orphans`]. Call this between runs.
-#[must_use]
 pub fn unreaped_cpu_time() -> Duration {
     let idle = Engine::installed().map(Engine::idle_children);
     cpu_time_of_trees(idle.unwrap_or_default())

@@ -15,7 +15,6 @@ pub struct Stopwatch {
 
 impl Stopwatch {
     /// Starts at zero.
-    #[must_use]
     pub fn start() -> Self {
         Self {
             read_at: Instant::now(),

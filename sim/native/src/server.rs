@@ -39,7 +39,6 @@ use crate::{antithesis, cpu_costs, setup, transcript};
 
 /// The reason why a server cannot be tested.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ServerError {
     /// The server file or its program cannot be read.
     #[error("cannot read {}: {}", .0.display(), .1)]
@@ -284,7 +283,6 @@ impl Server {
     }
 
     /// Returns a line for each part of the server file that is ignored.
-    #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.0.warnings
     }

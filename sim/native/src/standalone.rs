@@ -194,7 +194,6 @@ impl Standalone {
 }
 
 /// Says what differs if programs see the host's CPU, and not the fixed one.
-#[must_use]
 pub fn cpu_caveat() -> Option<String> {
     crate::trace::cpu::caveat()
 }

@@ -142,7 +142,6 @@ fn with_current<T>(act: impl FnOnce(&mut Status) -> T) -> Option<T> {
 }
 
 /// Describes the runs of all threads.
-#[must_use]
 pub fn running() -> Vec<RunStatus> {
     let describe = |shared: Shared| {
         let status = lock(&shared);

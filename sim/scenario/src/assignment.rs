@@ -62,7 +62,6 @@ impl SetArgument {
     }
 
     /// Returns the assignment.
-    #[must_use]
     pub fn assignment(&self) -> Assignment<'_> {
         let document = DeTable::parse(&self.padded).expect("the text was parsed before");
         let value = document.into_inner().remove("v");

@@ -49,7 +49,6 @@ pub(super) fn check(
 
 /// Checks the constraints between the keys of a scenario file whose invalid entries have been
 /// removed, and returns the violations.
-#[must_use]
 pub fn check_partly(name: &str, file: FileForm, source: &Source) -> Vec<Problem> {
     checked(name, file, source, Extent::Part).1
 }

@@ -161,21 +161,18 @@ pub struct StreamKey {
 impl StreamKey {
     /// Returns the label for one entity.
     #[inline]
-    #[must_use]
     pub const fn of(topic: Topic, a: u16) -> Self {
         Self { topic, a, b: 0 }
     }
 
     /// Returns the label for two entities, such as the ends of a link.
     #[inline]
-    #[must_use]
     pub const fn link(topic: Topic, a: u16, b: u16) -> Self {
         Self { topic, a, b }
     }
 
     /// Returns the label for a fault at a node or link.
     #[inline]
-    #[must_use]
     pub const fn fault(topic: Topic, at: FaultSite) -> Self {
         Self {
             topic,
@@ -197,14 +194,12 @@ pub struct FaultSite {
 impl FaultSite {
     /// Returns the pair of a fault and a node.
     #[inline]
-    #[must_use]
     pub const fn node(fault: FaultNumber, node: u16) -> Self {
         Self { fault, node }
     }
 
     /// Returns the pair of a fault and a link between two replicas.
     #[inline]
-    #[must_use]
     pub const fn link(fault: FaultNumber, from: u16, to: u16) -> Self {
         Self {
             fault,
@@ -214,7 +209,6 @@ impl FaultSite {
 
     /// Returns the pair for an event at a node that no fault caused.
     #[inline]
-    #[must_use]
     pub const fn no_fault(node: u16) -> Self {
         Self {
             fault: FaultNumber::NONE,
@@ -407,7 +401,6 @@ pub struct SeededSource {
 impl SeededSource {
     /// Returns the source for this seed.
     #[inline]
-    #[must_use]
     pub fn new(seed: u64) -> Self {
         Self::keyed(seed, 0)
     }

@@ -175,7 +175,6 @@ impl SlotRange {
     }
 
     /// Formats a range as it is written in a scenario file.
-    #[must_use]
     pub fn format_range((low, high): (u64, Option<u64>)) -> String {
         match high {
             Some(high) => format!("{low}..{high}"),

@@ -142,13 +142,11 @@ impl DefaultSuite {
     }
 
     /// Returns the scenarios, sorted by file name.
-    #[must_use]
     pub fn scenarios(&self) -> &[Scenario] {
         &self.scenarios
     }
 
     /// Returns the index of the scenario that `seed` runs, or `None` if the suite is empty.
-    #[must_use]
     pub(crate) fn draw_scenario(&self, seed: u64) -> Option<usize> {
         let weights = self.scenarios.iter().map(|it| (&*it.name, it.weight));
         self.schedule
@@ -157,7 +155,6 @@ impl DefaultSuite {
     }
 
     /// Returns the scenario that `seed` runs.
-    #[must_use]
     pub fn scenario(&self, seed: u64) -> Option<&Scenario> {
         self.draw_scenario(seed).map(|index| &self.scenarios[index])
     }
@@ -181,7 +178,6 @@ impl Schedule {
     }
 
     /// Returns the index of the scenario that `seed` runs, or `None` if there is no scenario.
-    #[must_use]
     pub fn index_of(&self, seed: u64) -> Option<usize> {
         let place = seed.checked_rem(self.0.len() as u64)?;
         self.0.get(usize::try_from(place).ok()?).copied()
@@ -192,7 +188,6 @@ impl Schedule {
 pub const SERVER_CRASH_POINTS: &str = "servers/crash-points";
 
 /// Returns the warning that `--set` keeps scenarios out of `suite`, if it does.
-#[must_use]
 pub fn conflict_warning(suite: &DefaultSuite) -> Option<String> {
     let (first, error) = suite.conflicts.first()?;
     let others = match suite.conflicts.len() - 1 {

@@ -33,7 +33,6 @@ fn library() -> Option<&'static EmbeddedLibrary> {
 
 /// Returns the built-in scenarios, under the [stored spelling](synod_reports::aliases) of their
 /// names.
-#[must_use]
 pub fn files() -> Files {
     static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         let files = library().into_iter().flat_map(|library| (library.files)());
@@ -45,14 +44,12 @@ pub fn files() -> Files {
 }
 
 /// Returns the name of the engine that the built-in scenarios are written for.
-#[must_use]
 pub fn subject() -> Option<&'static str> {
     library().map(|library| library.subject)
 }
 
 /// Reads the scenarios below `folder` and leaks them.
 #[doc(hidden)]
-#[must_use]
 pub fn read_for_tests(folder: &str) -> Files {
     let files = scenario_files(Path::new(folder)).expect("the workspace has scenarios");
     let read = |(name, path): (String, _)| {

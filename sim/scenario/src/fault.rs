@@ -40,13 +40,11 @@ pub enum ReplicaTarget {
 
 impl ReplicaTarget {
     /// Returns whether resolving this target requires tracking accept acknowledgements.
-    #[must_use]
     pub const fn needs_accept_tracking(&self) -> bool {
         matches!(self, Self::Acknowledgers(_) | Self::Laggards(_))
     }
 
     /// Returns whether resolving this target requires reading the replicas' durable storage.
-    #[must_use]
     pub const fn needs_storage_inspection(&self) -> bool {
         matches!(self, Self::LastHolder)
     }
@@ -111,7 +109,6 @@ pub enum PartitionShape {
 impl PartitionShape {
     /// Returns whether the shape separates the leader from the majority. [`ReplicaTarget::Others`] then
     /// excludes that leader in later steps.
-    #[must_use]
     pub const fn isolates_leader(self) -> bool {
         matches!(
             self,
@@ -120,7 +117,6 @@ impl PartitionShape {
     }
 
     /// The size of the smallest cluster in which this cuts a link between replicas.
-    #[must_use]
     pub const fn min_replicas(self) -> u8 {
         match self {
             Self::Halves
@@ -134,20 +130,17 @@ impl PartitionShape {
     }
 
     /// Returns whether the shape puts clients on the leader's side.
-    #[must_use]
     pub(crate) const fn assigns_clients(self) -> bool {
         matches!(self, Self::IsolateLeader | Self::LeaderInMinority)
     }
 
     /// Returns whether the plan draws clients for the smaller side or the leader's side.
-    #[must_use]
     pub(crate) const fn draws_clients(self) -> bool {
         self.assigns_clients() || matches!(self, Self::Halves)
     }
 
     /// Returns whether the shape is only a split into sides, which a plan stores as
     /// [`Partition::Groups`].
-    #[must_use]
     pub(crate) const fn is_plain_split(self) -> bool {
         matches!(self, Self::Halves | Self::IsolateOne)
     }
@@ -176,7 +169,6 @@ pub struct SectorSelection {
 
 impl SectorSelection {
     /// Selects `sectors` random sectors of any file.
-    #[must_use]
     pub const fn anywhere(sectors: u8) -> Self {
         Self {
             sectors,
@@ -276,7 +268,6 @@ pub enum NonCoreFault {
 
 impl NonCoreFault {
     /// Returns the value of `heal.others` that selects this variant.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Gone => "gone",
@@ -369,7 +360,6 @@ pub struct Burst {
 }
 
 /// Returns whether the value of a `file` or `files` key is a pattern, and not a prefix.
-#[must_use]
 pub fn is_file_pattern(selector: &str) -> bool {
     selector.contains(['*', '?'])
 }

@@ -42,13 +42,11 @@ pub enum FaultClass {
 }
 
 /// Returns the class of the kind of fault `name`.
-#[must_use]
 pub fn class_of(name: &str) -> Option<FaultClass> {
     kinds::all().find(|kind| kind.key.name == name)?.class
 }
 
 /// Returns the name of each class that `engine` tolerates, with the kinds of fault in it.
-#[must_use]
 pub fn tolerated_classes(engine: &dyn Subject) -> BTreeMap<String, Vec<String>> {
     let mut classes = BTreeMap::<_, Vec<_>>::new();
     for kind in kinds::all().filter(|kind| engine.tolerates(kind.key.name)) {
@@ -63,7 +61,6 @@ pub fn tolerated_classes(engine: &dyn Subject) -> BTreeMap<String, Vec<String>> 
 }
 
 /// Returns whether `name` is a kind of fault that has one of the `tolerated` classes, or needs none.
-#[must_use]
 pub fn is_within(name: &str, tolerated: &[FaultClass]) -> bool {
     let is_tolerated = |class| {
         tolerated.contains(&class)
@@ -73,7 +70,6 @@ pub fn is_within(name: &str, tolerated: &[FaultClass]) -> bool {
 }
 
 /// Names the assumptions of `subject` that `network.beyond-fault-model` turns off, if it has any.
-#[must_use]
 pub fn lifted_assumptions(subject: &dyn Subject) -> Option<String> {
     let (own, weakest) = (FaultModel::of(subject), FaultModel::default());
     let assumptions = [

@@ -148,7 +148,6 @@ pub enum Traffic {
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "`kinds/disk_io.rs` documents each of them")]
 pub enum DiskImpairment {
     FailSyncs(u32),

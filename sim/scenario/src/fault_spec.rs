@@ -123,7 +123,6 @@ impl FaultSpec {
     ///
     /// # Panics
     /// Panics if the kind declares the key with another type.
-    #[must_use]
     pub fn get<T: Field>(&self, key: &str) -> T {
         T::from_value(self.value(key)).unwrap_or_else(|| panic!("{self:?} has no such `{key}`"))
     }

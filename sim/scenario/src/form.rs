@@ -338,14 +338,12 @@ pub struct Repro {
 
 impl Repro {
     /// Returns the events at which the run's random decisions are reseeded.
-    #[must_use]
     pub fn branches(&self) -> Vec<Branch> {
         let branches = self.branches.as_ref().map(Spanned::get_ref);
         branches.cloned().unwrap_or_default()
     }
 
     /// Returns the injected crashes.
-    #[must_use]
     pub fn crash_points(&self) -> Vec<CrashPoint> {
         let strikes = self.strikes.as_ref().map(Spanned::get_ref);
         strikes.cloned().unwrap_or_default()

@@ -102,13 +102,11 @@ impl Table {
     }
 
     /// Returns the key called `name`.
-    #[must_use]
     pub fn key(&self, name: &str) -> Option<&'static Key> {
         self.keys.iter().find(|key| key.name == name)
     }
 
     /// Returns the sorted names of the action keys if `verbs` is true, or else of the other keys.
-    #[must_use]
     pub fn names(&self, verbs: bool) -> Vec<&'static str> {
         let keys = self.keys.iter().filter(|key| key.verb == verbs);
         let mut names: Vec<_> = keys.map(|key| key.name).collect();
@@ -118,7 +116,6 @@ impl Table {
 
     /// Returns the key to suggest for the unknown key `name`. It tries an exact synonym, then a
     /// misspelled key, then a misspelled synonym.
-    #[must_use]
     pub fn suggestion(&self, name: &str) -> Option<&'static str> {
         let with_synonym = |synonym: &str| {
             let key = self.keys.iter().find(|key| key.also.contains(&synonym))?;
@@ -268,7 +265,6 @@ pub struct UnitInfo {
 
 impl UnitInfo {
     /// Describes the unit `U`.
-    #[must_use]
     pub const fn of<U: Unit>() -> Self {
         Self {
             what: U::WHAT,
@@ -371,7 +367,6 @@ pub enum ValueKind {
 
 impl ValueKind {
     /// Returns whether the value may be a pick: `{ pick = [..] }`.
-    #[must_use]
     pub const fn allows_pick(self) -> bool {
         matches!(
             self,

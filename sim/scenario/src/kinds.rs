@@ -90,7 +90,6 @@ type Conflict = (String, &'static str);
 
 /// A property of a kind that code outside its file acts on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Trait {
     /// The fault has no duration.
     Instantaneous,
@@ -187,7 +186,6 @@ impl FaultKind {
     }
 
     /// Returns whether the kind has the trait `wanted`.
-    #[must_use]
     #[inline]
     pub const fn has(&self, wanted: Trait) -> bool {
         let mut index = 0;
@@ -199,14 +197,12 @@ impl FaultKind {
 
     /// Returns whether the kind is outside the fault model of `subject`, and so needs
     /// `network.beyond-fault-model`.
-    #[must_use]
     pub fn exceeds_model_of(&self, subject: &dyn Subject) -> bool {
         (self.has(OptIn) || subject.declared_platform().lists_tolerated_faults)
             && !subject.tolerates(self.key.name)
     }
 
     /// Returns whether the kind is a step of its own in a file, and not further keys of a table.
-    #[must_use]
     pub(crate) const fn is_action(&self) -> bool {
         self.key.verb
     }
@@ -246,7 +242,6 @@ pub(crate) fn all() -> impl Iterator<Item = &'static FaultKind> {
 }
 
 /// Returns the names of the kinds that `subject` does not take.
-#[must_use]
 pub fn unsupported_by(subject: &dyn Subject) -> Vec<&'static str> {
     let takes = |kind: &FaultKind| {
         (kind.is_supported)(subject) && (subject.has_storage() || !kind.has(Storage))

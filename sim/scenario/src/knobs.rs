@@ -67,7 +67,6 @@ pub fn offer_knobs(scenario: &mut Scenario, subject: &dyn Subject) {
 }
 
 /// Returns a knob that `scenario` sets, and that `subject` does not have.
-#[must_use]
 pub fn foreign_knob(scenario: &Scenario, subject: &dyn Subject) -> Option<&'static str> {
     let belongs = belongs_to(subject);
     let set = scenario.knobs.values.iter();
@@ -136,7 +135,6 @@ pub fn planned_knobs(plan: &Plan) -> impl Iterator<Item = &str> {
 }
 
 /// Returns the values that the knobs of `subject` have in a run of `plan`.
-#[must_use]
 pub fn knob_values(plan: &Plan, subject: &dyn Subject) -> KnobValues {
     let (belongs, planned) = (belongs_to(subject), Vec::from_iter(planned_knobs(plan)));
     KnobValues::new(|knob| {

@@ -99,7 +99,6 @@ impl Library {
     }
 
     /// Returns whether this is the built-in library, or an exact copy of it.
-    #[must_use]
     pub fn is_built_in(&self) -> bool {
         let files = embedded::files();
         let is_same = |entry: &Entry| match &entry.origin {
@@ -136,7 +135,6 @@ impl Library {
     }
 
     /// Returns the names of the scenario files, sorted.
-    #[must_use]
     pub fn names(&self) -> Vec<&str> {
         self.entries
             .iter()
@@ -285,7 +283,6 @@ fn load_each(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<L
 }
 
 /// Splits a scenario name into the file's name and the suffix of a matrix cell, which may be empty.
-#[must_use]
 pub fn split_cell(name: &str) -> (&str, &str) {
     let file = name.rfind('/').map_or(0, |slash| slash + 1);
     let at = name[file..]

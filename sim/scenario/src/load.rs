@@ -44,7 +44,6 @@ pub struct Loaded {
 
 impl Loaded {
     /// Returns the further warnings that apply if `subject` runs the scenario, in source order.
-    #[must_use]
     pub fn warnings_for(&self, subject: &dyn Subject) -> Vec<Warning> {
         let mut problems = lint::subject::check(&self.scenario, &self.clock_demands, subject);
         sort_by_position(&mut problems);
@@ -52,7 +51,6 @@ impl Loaded {
     }
 
     /// Returns `problem` as a warning about the scenario's file.
-    #[must_use]
     pub fn warning(&self, problem: Problem) -> Warning {
         Warning::new(self.source.clone(), problem)
     }
@@ -158,7 +156,6 @@ fn first(scenarios: Vec<Scenario>) -> Scenario {
 
 /// Returns the name of the scenario in a file: `FOLDER/STEM`, or `STEM` if the folder is
 /// `scenarios`. The name has its [stored spelling](synod_reports::aliases).
-#[must_use]
 pub fn name_of(path: &Path) -> String {
     let stem = path
         .file_stem()

@@ -15,7 +15,6 @@ const DEFAULT_RING: i64 = 32 << 10;
 
 /// The value of `engine.log`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum LogMedium {
     /// Files that are made durable with fsync.
     #[default]
@@ -32,7 +31,6 @@ impl Keyword for LogMedium {
 
 impl EngineForm {
     /// Whether some seeds keep the log on persistent memory.
-    #[must_use]
     pub fn may_use_persistent_memory(&self) -> bool {
         let log = self.log.as_ref();
         log.is_some_and(|log| log.get_ref().0.contains(&LogMedium::PersistentMemory))

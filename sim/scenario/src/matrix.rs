@@ -35,7 +35,6 @@ pub struct Cell<'i> {
 
 impl<'i> Cell<'i> {
     /// Returns a note that attributes the preceding errors to this cell, if there is a matrix.
-    #[must_use]
     pub fn problem(&self) -> Vec<Problem> {
         let note = |setting: &Assignment<'_>| {
             Problem::at(

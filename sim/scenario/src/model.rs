@@ -93,21 +93,18 @@ pub struct Scenario {
 
 impl Scenario {
     /// Returns whether some seeds run without a limit on corruption and disk loss.
-    #[must_use]
     pub(crate) fn is_unlimited(&self) -> bool {
         is_unlimited(&self.budget)
     }
 
     /// Returns whether the fault budget and the core depend on the configurations of each run. See
     /// [`Plan::follows_membership`](crate::plan::Plan::follows_membership).
-    #[must_use]
     pub fn follows_membership(&self) -> bool {
         let is_change = |fault: &FaultTemplate| fault.has(Trait::Membership);
         self.cluster.voters.is_some() || self.faults().any(is_change)
     }
 
     /// Returns the possible cluster sizes.
-    #[must_use]
     pub fn replicas(&self) -> Ranged<Count> {
         self.cluster
             .replicas
@@ -119,14 +116,12 @@ impl Scenario {
 
     /// Returns the fault number that separates steps (below) from nemesis faults (above). It is a
     /// multiple of 1,000, so that adding or removing a step does not renumber the nemesis faults.
-    #[must_use]
     pub(crate) fn nemesis_number_base(&self) -> FaultNumber {
         let highest = self.steps.iter().map(|step| step.number.0).max();
         FaultNumber(highest.unwrap_or(0) / 1_000 * 1_000 + 1_000)
     }
 
     /// Returns `repro` for a reproducer, `random` if there is a nemesis, and otherwise `scripted`.
-    #[must_use]
     pub fn kind(&self) -> &'static str {
         match (&self.repro, &self.nemesis) {
             (Some(_), _) => "repro",
@@ -166,7 +161,6 @@ impl Scenario {
 }
 
 /// Returns whether `budget` lets some seeds run without a limit on corruption and disk loss.
-#[must_use]
 pub(crate) fn is_unlimited(budget: &Maybe<Choice<FaultBudget>>) -> bool {
     budget
         .as_ref()

@@ -59,7 +59,6 @@ pub struct SubjectNames {
 
 impl Names {
     /// Returns the names of a category for `subject`, or for the default system if it is `None`.
-    #[must_use]
     pub fn of(&self, naming: NameCategory, subject: Option<&str>) -> Vec<&'static str> {
         match naming {
             NameCategory::Milestone => self.milestones.clone(),
@@ -77,7 +76,6 @@ impl Names {
     }
 
     /// Returns the file name prefixes of `subject`. An empty slice allows any prefix.
-    #[must_use]
     pub fn files(&self, subject: Option<&str>) -> &'static [&'static str] {
         self.subject(subject).map_or(&[], |subject| subject.files)
     }
@@ -105,7 +103,6 @@ impl Names {
     }
 
     /// Returns the names of a category for all systems under test, sorted.
-    #[must_use]
     pub fn all(&self, naming: NameCategory) -> Vec<&'static str> {
         let mut all: Vec<_> = self
             .subjects
@@ -130,7 +127,6 @@ impl NameCategory {
     }
 
     /// Returns the category as a noun phrase for error messages, such as "a milestone".
-    #[must_use]
     pub const fn noun(self) -> &'static str {
         match self {
             Self::Milestone => "a milestone",

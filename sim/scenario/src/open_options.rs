@@ -39,7 +39,6 @@ pub(crate) fn set_flag(name: &str, values: &[String]) -> String {
 
 /// Returns the flags without which the reproducer `text` does not load, each with a leading space. If its server
 /// is not installed, they repeat every option.
-#[must_use]
 pub fn reproducer_flags(text: &str) -> String {
     let file: toml::Table = text.parse().unwrap_or_default();
     let has_server = file.get("repro").and_then(|it| it.get("server")).is_some();

@@ -118,7 +118,6 @@ impl Plan {
     }
 
     /// Returns whether a fault or step depends on which replicas accepted a value.
-    #[must_use]
     pub fn depends_on_accepts(&self) -> bool {
         let quorum = TriggerEvent::Protocol(ProtocolStep::CompletesQuorum);
         let awaits_quorum = |fault: &Fault| fault.awaited_event() == Some(&quorum);
@@ -126,7 +125,6 @@ impl Plan {
     }
 
     /// Returns whether a fault or step depends on the durable contents of the replicas' disks.
-    #[must_use]
     pub fn depends_on_storage(&self) -> bool {
         let lag = |step: &Step| {
             matches!(
@@ -142,7 +140,6 @@ impl Plan {
 
     /// Returns whether the voters are ever different from the set of all replicas, or a member can
     /// be replaced.
-    #[must_use]
     pub fn changes_membership(&self) -> bool {
         let is_change = |fault: &Fault| fault.has(Trait::Membership);
         self.cluster.founders().len() < usize::from(self.cluster.replicas)
@@ -152,7 +149,6 @@ impl Plan {
     /// Returns whether the fault budget and the core are decided during the run, from the voters of
     /// the configurations that still matter. A fault may then name any replica as its victim, and
     /// [`Heal::core`] is only a preference.
-    #[must_use]
     pub fn follows_membership(&self) -> bool {
         // Any raise but the first may be a stop, which the checkers must follow like a change.
         let is_later_raise = |fault: &Fault| {
@@ -165,7 +161,6 @@ impl Plan {
     }
 
     /// Returns whether the run depends on the membership and the versions that replicas report.
-    #[must_use]
     pub fn uses_operator(&self) -> bool {
         let needs_status = |fault: &Fault| fault.has(Trait::Operator);
         let expects_status = |step: &Step| {
@@ -216,7 +211,6 @@ pub struct Cluster {
 
 impl Cluster {
     /// Returns the initial voters, in ascending order.
-    #[must_use]
     pub fn founders(&self) -> Vec<Node> {
         let all = || (0..self.replicas).map(Node).collect();
         self.voters.clone().unwrap_or_else(all)
@@ -242,7 +236,6 @@ pub enum Distribution {
 impl Distribution {
     /// Returns the mean, ignoring the cap of an exponential distribution.
     #[inline]
-    #[must_use]
     pub const fn mean(&self) -> Span {
         match *self {
             Self::Constant(mean) | Self::Exponential { mean, .. } => mean,
@@ -252,7 +245,6 @@ impl Distribution {
 
     /// Returns the longest possible duration.
     #[inline]
-    #[must_use]
     pub const fn longest(&self) -> Span {
         match *self {
             Self::Constant(span) | Self::Uniform(_, span) | Self::Exponential { max: span, .. } => {
@@ -435,7 +427,6 @@ impl Heal {
     /// With the built-in engine, the slowest of 3,000 runs of the default suite needed 70% of this
     /// limit. One extra heartbeat interval therefore passes, and a recovery that takes twice as
     /// long fails.
-    #[must_use]
     pub(crate) fn default_first_answer_limit(
         knobs: &EngineSettings,
         network: &Network,
@@ -461,7 +452,6 @@ impl Plan {
 
     /// Describes the replicas outside the core and their permanent state, or returns `None` if the
     /// core is the whole cluster.
-    #[must_use]
     pub fn describe_outside_core(&self) -> Option<String> {
         let nodes: Vec<String> = self.outside_core().map(|node| node.to_string()).collect();
         let state = self.heal.others.name();
@@ -475,7 +465,6 @@ impl Plan {
 
     /// Returns a copy whose time limits after the heal are multiplied by `times`. The limits on the
     /// run's length grow to match.
-    #[must_use]
     pub fn with_timeout_multiplier(&self, times: u64) -> Self {
         let mut plan = self.clone();
         let scale = |span: Span| Span(span.0.saturating_mul(times));

@@ -31,7 +31,6 @@ impl Fault {
     ///
     /// # Panics
     /// Panics if there is no such kind.
-    #[must_use]
     pub fn new(name: &str) -> Self {
         let kind = kinds::named(name);
         let own = kind.keys().iter().filter(|key| !kind.joins(key.name));
@@ -51,7 +50,6 @@ impl Fault {
     }
 
     /// As [`new`](Self::new), with the key `replicas`.
-    #[must_use]
     pub fn on(name: &str, replicas: ReplicaTarget) -> Self {
         Self::new(name).with("replicas", replicas)
     }
@@ -71,7 +69,6 @@ impl Fault {
     }
 
     /// Returns the fault that starts when [`when`](Self::when) fires.
-    #[must_use]
     pub fn without_trigger(&self) -> Self {
         self.spec.clone().into()
     }

@@ -39,7 +39,6 @@ impl Problem {
     }
 
     /// Converts an error of the TOML parser or deserializer.
-    #[must_use]
     pub fn from_toml(error: &toml::de::Error) -> Self {
         Self {
             wrong: translate(error.message()),
@@ -217,7 +216,6 @@ impl Source {
     }
 
     /// Returns whether `place` is in a `--set` argument.
-    #[must_use]
     pub(crate) fn is_in_set_argument(&self, place: &Range<usize>) -> bool {
         self.appended_at(place)
             .is_some_and(|text| text.path.is_none())
@@ -239,7 +237,6 @@ impl Source {
     }
 
     /// Returns the line of `place` in its file, from 1, or 0 in a `--set` argument.
-    #[must_use]
     pub fn line(&self, place: &Range<usize>) -> u32 {
         let (newlines, start) = match self.appended_at(place) {
             None => (&self.newlines, 0),
@@ -251,7 +248,6 @@ impl Source {
     }
 
     /// Returns the span of the quoted string `word` within `place`, or else `place`.
-    #[must_use]
     pub fn find(&self, place: Range<usize>, word: &str) -> Range<usize> {
         let (_, text, start) = self.text_at(&place);
         let inside = place
@@ -266,7 +262,6 @@ impl Source {
     }
 
     /// Returns the span of the key `name` that precedes `value` on its line, or else `value`.
-    #[must_use]
     pub(crate) fn key_span(&self, value: Range<usize>, name: &str) -> Range<usize> {
         let (_, text, start) = self.text_at(&value);
         let before = value
@@ -292,7 +287,6 @@ pub struct LoadError {
 
 impl LoadError {
     /// Creates an error from at least one problem.
-    #[must_use]
     pub fn new(source: Source, problems: Vec<Problem>) -> Self {
         Self {
             source: Box::new(source),
@@ -320,13 +314,11 @@ impl LoadError {
     }
 
     /// Returns the errors, without the warnings.
-    #[must_use]
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
     /// Renders the errors, then the warnings, each with its source line underlined. Beyond the first 50, it only counts them.
-    #[must_use]
     pub fn render(&self, colour: bool) -> String {
         let errors = self.problems.iter().map(|it| (Level::ERROR, it));
         let warnings = self.warnings.iter().map(|it| (Level::WARNING, it));
@@ -346,7 +338,6 @@ impl LoadError {
 ///
 /// [`Display`](fmt::Display) gives one line; [`render`](Self::render) also shows the source.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Warning {
     source: Arc<Source>,
     problem: Problem,
@@ -354,13 +345,11 @@ pub struct Warning {
 
 impl Warning {
     /// Creates a warning about `source`.
-    #[must_use]
     pub const fn new(source: Arc<Source>, problem: Problem) -> Self {
         Self { source, problem }
     }
 
     /// Returns whether the warning points at a value of `--set`, and not at a line of the file.
-    #[must_use]
     pub fn is_about_set_argument(&self) -> bool {
         self.problem
             .place
@@ -369,7 +358,6 @@ impl Warning {
     }
 
     /// Renders the warning with its source line underlined.
-    #[must_use]
     pub fn render(&self, colour: bool) -> String {
         render(Level::WARNING, &self.problem, &self.source, colour)
     }

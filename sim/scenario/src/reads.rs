@@ -24,7 +24,6 @@ pub(crate) const MAX_LEASE_TIMEOUTS: u64 = 2;
 
 /// The value of `engine.reads`: how a leader makes sure that it still leads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum LeaderReads {
     /// It asks a quorum.
     #[default]
@@ -42,7 +41,6 @@ impl Keyword for LeaderReads {
 /// The relative weights of the ways to perform a get. With all weights 0, every get goes to the leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct ReadMix {
     /// The weight of gets at the leader.
     pub leader: u16,
@@ -57,7 +55,6 @@ pub struct ReadMix {
 impl ReadMix {
     /// Whether some gets go to any replica.
     #[inline]
-    #[must_use]
     pub const fn has_replica_reads(&self) -> bool {
         self.follower > 0 || self.position > 0 || self.stale > 0
     }
@@ -65,7 +62,6 @@ impl ReadMix {
 
 /// How the clients of a plan perform their gets.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ReadWorkload {
     /// The share of each kind of get.
     pub mix: ReadMix,
@@ -75,7 +71,6 @@ pub struct ReadWorkload {
 
 impl EngineForm {
     /// Whether some seeds run with leases.
-    #[must_use]
     pub fn may_use_leases(&self) -> bool {
         let reads = self.reads.as_ref();
         reads.is_some_and(|reads| reads.get_ref().0.contains(&LeaderReads::Lease))

@@ -28,7 +28,6 @@ const SELECTION: &str = "selection";
 const MESSAGE_KIND: &str = "message-kind";
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
-#[must_use]
 pub fn schema(names: &Names) -> Value {
     let mut schema = table(&FILE, names);
     let root = schema
@@ -62,7 +61,6 @@ pub fn schema(names: &Names) -> Value {
 }
 
 /// Returns the schema as indented JSON with a final newline.
-#[must_use]
 pub fn text(names: &Names) -> String {
     format!("{:#}\n", schema(names))
 }

@@ -110,7 +110,6 @@ fn unknown(text: &str) -> Diagnostic {
 }
 
 /// Parses a replica name such as `r2`.
-#[must_use]
 pub fn node(text: &str) -> Option<Node> {
     let number: u8 = number(text, 'r')?.try_into().ok()?;
     (1..=REPLICAS_MAX)
@@ -119,7 +118,6 @@ pub fn node(text: &str) -> Option<Node> {
 }
 
 /// Parses a client name such as `c1`.
-#[must_use]
 pub fn client(text: &str) -> Option<Client> {
     let number = number(text, 'c')?;
     (1..=CLIENTS_MAX)
@@ -189,7 +187,6 @@ impl ReplicaSelection {
     }
 
     /// Returns whether this is `[]`, which is valid only for learners.
-    #[must_use]
     pub const fn is_empty_list(&self) -> bool {
         matches!(self, Self::Nodes(nodes) if nodes.is_empty())
     }

@@ -163,14 +163,12 @@ pub(crate) fn check_unit_bounds<U: Unit>(value: i64) -> Result<i64, Diagnostic> 
 }
 
 /// Formats a quantity as an integer with one suffix. [`parse`] reads it back exactly.
-#[must_use]
 pub fn show<U: Unit>(value: i64) -> String {
     Grammar::of::<U>().format_integer(value)
 }
 
 /// Formats a quantity as a decimal in the largest unit that does not exceed it, such as `265.7ms`.
 /// [`parse`] reads it back exactly.
-#[must_use]
 pub(crate) fn show_decimal<U: Unit>(value: i64) -> String {
     Grammar::of::<U>().format_decimal(value)
 }

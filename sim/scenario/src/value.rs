@@ -23,13 +23,11 @@ pub struct Ranged<U> {
 
 impl<U: Unit> Ranged<U> {
     /// Creates a fixed value.
-    #[must_use]
     pub fn fixed(value: i64) -> Self {
         Self::between(value, value)
     }
 
     /// Returns the values from `low` to `high`, or the nearest value in that range if there is none.
-    #[must_use]
     pub fn within(&self, low: i64, high: i64) -> Self {
         let options = self
             .options
@@ -46,7 +44,6 @@ impl<U: Unit> Ranged<U> {
     }
 
     /// Creates the inclusive range from `low` to `high`.
-    #[must_use]
     pub fn between(low: i64, high: i64) -> Self {
         Self {
             options: vec![(low, high.max(low))],
@@ -55,7 +52,6 @@ impl<U: Unit> Ranged<U> {
     }
 
     /// Returns the inclusive ranges to pick from.
-    #[must_use]
     pub fn options(&self) -> &[(i64, i64)] {
         &self.options
     }
@@ -83,7 +79,6 @@ impl<U: Unit> Ranged<U> {
     }
 
     /// Returns the smallest value that can be drawn.
-    #[must_use]
     pub fn min(&self) -> i64 {
         self.options
             .iter()
@@ -93,7 +88,6 @@ impl<U: Unit> Ranged<U> {
     }
 
     /// Returns the largest value that can be drawn.
-    #[must_use]
     pub fn max(&self) -> i64 {
         self.options
             .iter()
@@ -103,7 +97,6 @@ impl<U: Unit> Ranged<U> {
     }
 
     /// Returns the mean of the drawn values.
-    #[must_use]
     pub fn mean(&self) -> i64 {
         let twice = self
             .options
@@ -230,14 +223,12 @@ fn unknown_word(text: &str, noun: &str, names: &[&str]) -> Diagnostic {
 }
 
 /// Returns the keyword of a value, or an empty string if it has none.
-#[must_use]
 pub fn name<T: Keyword + PartialEq>(word: T) -> &'static str {
     let named = T::WORDS.iter().find(|(_, other)| *other == word);
     named.map_or("", |(name, _)| name)
 }
 
 /// Returns the name that is closest to `text` by edit distance, if any is close enough to suggest.
-#[must_use]
 pub fn nearest<'a>(text: &str, mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // Compiled once, and not for each caller's iterator type.
     fn search<'a>(text: &str, names: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {

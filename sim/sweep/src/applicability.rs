@@ -24,7 +24,6 @@ use crate::source::fault_has_target;
 
 /// Returns the names of the scenarios to skip because they were written for another engine than
 /// `asked`, or than `default` if none was requested. Skips nothing if no scenario would remain.
-#[must_use]
 pub(crate) fn scenarios_for_other_engines<'s>(
     asked: Option<&str>,
     default: &str,
@@ -61,7 +60,6 @@ pub(crate) fn scenarios_for_other_engines<'s>(
 /// - A built-in script invokes operations, and `subject` cannot take retries of them.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
-#[must_use]
 pub fn why_inapplicable(
     subject: &dyn Subject,
     bug: Option<&String>,

@@ -24,7 +24,6 @@ pub struct BuildInfo {
 inventory::collect!(BuildInfo);
 
 /// Returns the facts about this build. They are unknown if the program does not link `synod-sim`.
-#[must_use]
 pub fn info() -> &'static BuildInfo {
     inventory::iter::<BuildInfo>().next().unwrap_or(&BuildInfo {
         commit: "unknown",
@@ -42,7 +41,6 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// This is the hash of Synod's sources. If third-party engines are linked in, their sources are
 /// unknown, so it is the hash of the executable instead. An engine in other processes adds
 /// the [identity of its runner](synod_adapter::internal::Runner::identity).
-#[must_use]
 pub fn identity() -> &'static str {
     static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
     static COMMAND_HASH: OnceLock<String> = OnceLock::new();

@@ -135,7 +135,6 @@ pub struct MissedBug {
 impl Evaluation {
     /// Returns the fault kinds that changed no run, and the steps and nemesis faults that never
     /// took effect.
-    #[must_use]
     pub fn ineffective_faults(&self) -> Vec<&str> {
         let idle = self.faults.iter().filter(|(key, effect)| {
             if key.ends_with(OF_CONDITIONS) {
@@ -150,7 +149,6 @@ impl Evaluation {
     }
 
     /// Returns the required milestones that no run reached.
-    #[must_use]
     pub fn unreached_milestones(&self) -> Vec<&str> {
         let never = self.milestones.iter().filter(|(_, runs)| **runs == 0);
         never.map(|(name, _)| name.as_str()).collect()

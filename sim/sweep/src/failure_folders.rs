@@ -59,7 +59,6 @@ pub const PARTLY_SHRUNK_FILE: &str = "partly-shrunk.toml";
 pub const DETAILS_FILE: &str = "failure.json";
 
 /// Returns the details of a failure in the result `folder`. The folder of an earlier release has only its message.
-#[must_use]
 pub fn stored_details(folder: &Path, failure: &Failure) -> FailureDetails {
     let file = failure_folder(folder, &failure.fingerprint).join(DETAILS_FILE);
     let of_message = || FailureDetails::of_message(&failure.check, &failure.message);

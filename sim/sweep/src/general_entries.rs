@@ -17,7 +17,6 @@ const AUDIT_STALLS: [&str; 2] = ["last-quorum-audit-4b96eb24", "last-quorum-audi
 
 /// Returns a warning for each entry that has only the fingerprint of a stall. `failures` are those of the
 /// result `folder`. For an entry that matches none, the fingerprint decides.
-#[must_use]
 pub fn general_entries(known: &[KnownFailure], folder: &Path, failures: &[Failure]) -> Vec<String> {
     let is_stall =
         |fingerprint: &str| match failures.iter().find(|it| it.fingerprint == fingerprint) {

@@ -6,7 +6,6 @@ use synod_reports::command;
 use synod_reports::hunt::HuntedBug;
 
 /// Returns the injectable bugs of `subject`. The list is empty if `subject` is unknown.
-#[must_use]
 pub fn bugs(subject: &str) -> Vec<HuntedBug> {
     let shown = |card: BugInfo| HuntedBug {
         name: card.name.to_owned(),
@@ -21,7 +20,6 @@ pub fn bugs(subject: &str) -> Vec<HuntedBug> {
 }
 
 /// Returns the error message for an unknown bug name, with the closest match if there is one.
-#[must_use]
 pub fn unknown_bug_message(subject: &str, name: &str) -> String {
     let cards = bugs(subject);
     if cards.is_empty() {

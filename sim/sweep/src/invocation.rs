@@ -19,7 +19,6 @@ pub struct Invocation {
 
 impl Invocation {
     /// Returns an invocation of the catalog's default engine.
-    #[must_use]
     pub fn of_catalog() -> Self {
         Self {
             engine: catalog::all().next(),
@@ -27,13 +26,11 @@ impl Invocation {
     }
 
     /// Returns the engine's runner, if its replicas are other processes.
-    #[must_use]
     pub fn runner(&self) -> Option<Box<dyn Runner>> {
         self.engine?.runner()
     }
 
     /// Returns the engine's platform.
-    #[must_use]
     pub fn platform(&self) -> Platform {
         self.engine
             .map(Subject::declared_platform)
@@ -42,7 +39,6 @@ impl Invocation {
 
     /// Returns the CPU time of this process and of the replicas that it has run as children. Call this
     /// between runs.
-    #[must_use]
     pub fn cpu_time_of_runs(&self) -> Option<Duration> {
         self.runner().map_or_else(own_cpu_time, |_| self.cpu_time())
     }

@@ -68,7 +68,6 @@ pub struct JobReport {
 
 impl JobReport {
     /// Creates a report without artifacts.
-    #[must_use]
     pub fn new(number: u64, line: ResultLine) -> Self {
         Self {
             number,
@@ -248,7 +247,6 @@ pub fn execute(
 }
 
 /// Returns the error with which the runner of the server `engine` has given up the run `record`.
-#[must_use]
 pub fn runner_error(engine: Option<&dyn Subject>, record: &RunRecord) -> Option<String> {
     engine.filter(|it| it.declared_platform().is_unmodifiable)?;
     let error = (record.message.as_deref()).filter(|_| record.check.as_deref() == Some(PORT))?;
@@ -336,7 +334,6 @@ pub fn run_spec(settings: &Settings, drawn: LoadedPlan) -> Result<RunSpec, Sourc
 }
 
 /// Returns the metadata for a reproducer of the run that produced `record`.
-#[must_use]
 pub fn repro_metadata(spec: &RunSpec, record: &RunRecord) -> ReproMetadata {
     ReproMetadata {
         subject: spec.subject.name().to_owned(),

@@ -166,7 +166,6 @@ pub fn read(path: &Path) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
 }
 
 /// Returns the current date in UTC, as `YYYY-MM-DD`.
-#[must_use]
 pub fn today() -> String {
     // `humantime` panics on a time before 1970.
     let now = SystemTime::now().max(UNIX_EPOCH);
@@ -197,7 +196,6 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pr
 
 /// Returns a warning for each scenario name in `known` that is not in `swept` but resembles a name
 /// that is.
-#[must_use]
 pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<String> {
     let named = known.iter().flat_map(|known| &known.scenarios);
     let hint = |name: &String| {
@@ -220,7 +218,6 @@ pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<Strin
 
 /// Returns a warning for each check name in `known` that is not in `checks` but resembles a name
 /// that is. Other names are accepted, because a system under test may define its own checks.
-#[must_use]
 pub fn misspelt_checks(known: &[KnownFailure], checks: &[&str]) -> Vec<String> {
     let hint = |name: &str| {
         let (check, hash) = name.rsplit_once('-').unwrap_or_default();

@@ -11,7 +11,6 @@ use synod_reports::record::{RunRecord, Verdict};
 pub const HUNG_STEP_PREFIX: &str = "synod-worker endless: ";
 
 /// Returns the result line of a lost run.
-#[must_use]
 pub fn line(scenario: &str, seed: u64, check: &str, message: String) -> ResultLine {
     let mut record = RunRecord::blank(scenario, seed, Verdict::Lost);
     record.fail(Verdict::Lost, check, &message);

@@ -49,7 +49,6 @@ impl MeasuredCost {
 
     /// Extrapolates the cost to `runs` runs, at the average cost of the measured runs. If no run
     /// was measured, the CPU time is 0, for which reports show no rate.
-    #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
     pub fn extrapolated_to(self, runs: u64) -> ResourceUsage {
         let mut cost = self.cost;
         if runs <= self.runs {

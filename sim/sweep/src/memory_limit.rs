@@ -23,7 +23,6 @@ pub fn limit(bytes: u64) {
 }
 
 /// Whether a line of standard error is the Rust runtime's message for a failed allocation.
-#[must_use]
 pub(crate) fn is_allocation_failure(line: &str) -> bool {
     line.split_once("memory allocation of ")
         .is_some_and(|(_, rest)| rest.ends_with(" bytes failed"))

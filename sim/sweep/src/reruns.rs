@@ -52,7 +52,6 @@ pub struct FailureReruns<'a> {
 
 impl<'a> FailureReruns<'a> {
     /// Creates a tracker that queues its re-runs in `waiting`.
-    #[must_use]
     pub const fn new(roster: RunIndex<'a>, waiting: &'a RerunQueue) -> Self {
         Self {
             roster,
@@ -114,7 +113,6 @@ impl<'a> FailureReruns<'a> {
     }
 
     /// Whether `report` belongs to a re-run.
-    #[must_use]
     pub const fn is_rerun(report: &JobReport) -> bool {
         report.number >= FIRST_JOB_NUMBER
     }

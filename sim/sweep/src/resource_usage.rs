@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 /// Returns the user and system time of this process and of all children that it has waited for.
-#[must_use]
 pub(crate) fn cpu_time_with_children() -> Option<Duration> {
     #[cfg(unix)]
     {
@@ -26,7 +25,6 @@ pub(crate) fn cpu_time_with_children() -> Option<Duration> {
 }
 
 /// Returns the CPU time of this process, at a finer resolution than `cpu_time_with_children`.
-#[must_use]
 pub fn own_cpu_time() -> Option<Duration> {
     #[cfg(unix)]
     {
@@ -40,7 +38,6 @@ pub fn own_cpu_time() -> Option<Duration> {
 }
 
 /// Returns the CPU time so far of the process with this id. Linux only.
-#[must_use]
 pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
     #[cfg(target_os = "linux")]
     {
@@ -56,7 +53,6 @@ pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
 }
 
 /// Returns the peak resident set size of this process in bytes. Linux only.
-#[must_use]
 pub fn own_peak_rss() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status

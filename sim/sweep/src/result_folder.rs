@@ -88,7 +88,6 @@ pub struct RunInfo {
 
 impl RunInfo {
     /// Describes a sweep by this build.
-    #[must_use]
     pub fn new(
         settings: Settings,
         seeds: Seeds,
@@ -123,19 +122,16 @@ impl RunInfo {
     }
 
     /// Whether `failure` matches one of the known failures.
-    #[must_use]
     pub fn is_known(&self, failure: &Failure) -> bool {
         failure.is_known(&self.known, &failure.scenario)
     }
 
     /// Returns an empty tally for the runs of this sweep.
-    #[must_use]
     pub fn tally(&self) -> Tally {
         Tally::of_sweep(&self.known, requests_of(self))
     }
 
     /// Returns the summary of the runs in `tally`.
-    #[must_use]
     pub fn summary(&self, tally: &Tally, cost: ResourceUsage, interrupted: bool) -> Summary {
         let mut summary = tally.finish(&self.demands, cost, interrupted);
         summary.unavailable_checks = self.unavailable_checks();
@@ -158,7 +154,6 @@ impl RunInfo {
     }
 
     /// Returns a description of the sweep for the user, such as `the default suite, seeds 0..2000`.
-    #[must_use]
     pub fn title(&self) -> String {
         let origin = &self.origin;
         let suite = origin.suite.as_ref().map(|it| format!("the suite in {it}"));
@@ -178,7 +173,6 @@ impl RunInfo {
     /// Returns the text that identifies this sweep in a `--track` file.
     ///
     /// Existing files are matched by this text, so its wording must never change.
-    #[must_use]
     pub fn tracking_key(&self) -> String {
         self.describe(&Wording {
             default_suite: "the mix",
@@ -357,19 +351,16 @@ impl ResultFolder {
     }
 
     /// Returns the folder's path.
-    #[must_use]
     pub fn path(&self) -> &Path {
         self.folder.path()
     }
 
     /// Returns the folder itself, for the files that others write.
-    #[must_use]
     pub const fn output(&self) -> &OutputFolder {
         &self.folder
     }
 
     /// Returns the folder for the artifacts of a failure.
-    #[must_use]
     pub fn failure_folder(&self, fingerprint: &str) -> OutputFolder {
         OutputFolder::new(failure_folder(self.path(), fingerprint))
     }
@@ -435,7 +426,7 @@ impl ResultFolder {
         }
         // The re-run of a nondeterministic engine may have another failure.
         if let Some(failure) = &report.trace.failure
-            && report.line.record.fingerprint().to_owned() == fingerprint
+            && report.line.record.fingerprint() == fingerprint
         {
             let json = serde_json::to_string_pretty(&failure.details)?;
             place.write(DETAILS_FILE, json + "\n")?;
@@ -492,20 +483,17 @@ pub(crate) fn lock_folder(path: &Path) -> io::Result<Option<File>> {
 }
 
 /// Whether `error` means that the user must choose another folder, rather than an I/O failure.
-#[must_use]
 pub fn is_folder_conflict(error: &io::Error) -> bool {
     [io::ErrorKind::WouldBlock, io::ErrorKind::AlreadyExists].contains(&error.kind())
 }
 
 /// Returns the folder for the artifacts of a failure, within the result folder `path`.
-#[must_use]
 pub fn failure_folder(path: &Path, fingerprint: &str) -> PathBuf {
     path.join(failure_folders::PARENT).join(fingerprint)
 }
 
 /// Returns the fingerprint under which the result folder `path` keeps the first run of `failure`.
 /// Releases up to 0.1.2 gave an unmet expectation another one.
-#[must_use]
 pub fn stored_fingerprint(path: &Path, failure: &Failure) -> String {
     if failure_folder(path, &failure.fingerprint).exists() {
         return failure.fingerprint.clone();
@@ -517,7 +505,6 @@ pub fn stored_fingerprint(path: &Path, failure: &Failure) -> String {
 }
 
 /// Returns the path of a failure's reproducer, relative to the result folder.
-#[must_use]
 pub(crate) fn repro_path(fingerprint: &str) -> String {
     format!("failures/{fingerprint}/{REPRO_FILE}")
 }
@@ -620,7 +607,6 @@ fn adopt(folder: &OutputFolder) -> io::Result<()> {
 
 /// Returns the name of the page that describes the sweep in the folder `path`. That is `index.html`,
 /// unless the folder has an `index.html` that no sweep wrote.
-#[must_use]
 pub(crate) fn overview_name(path: &Path) -> &'static str {
     let [usual, other] = OVERVIEW_FILES;
     match OutputFolder::new(path).check_replaceable(usual) {
@@ -630,7 +616,6 @@ pub(crate) fn overview_name(path: &Path) -> &'static str {
 }
 
 /// Returns the path of the page that `overview_name` names.
-#[must_use]
 pub fn overview_file(path: &Path) -> PathBuf {
     path.join(overview_name(path))
 }

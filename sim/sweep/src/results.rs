@@ -81,7 +81,6 @@ pub struct MergedResults<I: Iterator<Item = IndexedResult>>(Vec<Peekable<I>>);
 
 impl<I: Iterator<Item = IndexedResult>> MergedResults<I> {
     /// Merges `all`. Each stream must be sorted by run index.
-    #[must_use]
     pub fn of(all: Vec<I>) -> Self {
         Self(all.into_iter().map(Iterator::peekable).collect())
     }

@@ -33,7 +33,6 @@ pub fn register(folder: &OutputFolder) -> io::Result<()> {
 
 /// Returns a name for a new result folder: `YYYYMMDD-HHMMSS-PID`, in UTC. The process id separates
 /// sweeps that start in the same second.
-#[must_use]
 pub fn run_id() -> String {
     run_id_at(SystemTime::now(), std::process::id())
 }
@@ -46,7 +45,6 @@ fn run_id_at(time: SystemTime, process: u32) -> String {
 }
 
 /// Whether `name` has the form that [`run_id`] generates.
-#[must_use]
 pub(crate) fn is_run_id(name: &str) -> bool {
     let parts: Vec<&str> = name.split('-').collect();
     let [date, time, process] = &parts[..] else {
@@ -61,7 +59,6 @@ pub(crate) fn is_run_id(name: &str) -> bool {
 
 /// Deletes the expendable result folders in `runs` that are not among the newest `keep`, and returns their
 /// paths. A `keep` of 0 keeps everything. A folder that cannot be deleted is skipped.
-#[must_use]
 pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
     if keep == 0 {
         return Vec::new();
@@ -85,7 +82,6 @@ pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
 
 /// If `given` is inside the target of `runs/latest`, returns its path without that link. The link
 /// moves as soon as another sweep starts.
-#[must_use]
 pub fn resolve_latest(runs: &Path, given: &str) -> Option<String> {
     let latest = runs.join("latest").canonicalize().ok()?;
     let file = Path::new(given).canonicalize().ok()?;

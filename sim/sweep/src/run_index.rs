@@ -16,13 +16,11 @@ pub struct RunIndex<'a> {
 
 impl<'a> RunIndex<'a> {
     /// Returns the index of the sweep that `info` describes.
-    #[must_use]
     pub const fn of(info: &'a RunInfo) -> Self {
         Self { info }
     }
 
     /// Returns the number of runs.
-    #[must_use]
     pub fn size(self) -> u64 {
         let seeds = self.info.seeds.end - self.info.seeds.start;
         let all = seeds
@@ -34,14 +32,12 @@ impl<'a> RunIndex<'a> {
     }
 
     /// Converts an index within the shard to an index within the whole sweep.
-    #[must_use]
     pub(crate) fn global_index(self, place: u64) -> u64 {
         let shard = self.info.shard;
         shard.map_or(place, |shard| place * shard.of + shard.index - 1)
     }
 
     /// Returns the run at index `place`, which must be below [`Self::size`].
-    #[must_use]
     pub fn target(self, place: u64) -> Target {
         let number = self.global_index(place);
         let Some(number) = number.checked_sub(self.info.once.len() as u64) else {
@@ -60,7 +56,6 @@ impl<'a> RunIndex<'a> {
 
     /// Returns the index of the run that produced `line`, or `None` if the run is not in this sweep
     /// or shard.
-    #[must_use]
     pub fn index_of(self, line: &ResultLine) -> Option<u64> {
         let (scenario, seed) = (&line.record.scenario, line.record.seed);
         let number = match self
@@ -94,7 +89,6 @@ impl<'a> RunIndex<'a> {
     }
 
     /// Returns the target that repeats a finished run.
-    #[must_use]
     pub(crate) fn rerun_target(self, scenario: &str, seed: u64) -> Target {
         if self.is_default_suite() {
             Target::Mix(seed)

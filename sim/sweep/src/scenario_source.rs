@@ -86,7 +86,6 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
 }
 
 /// Returns the warnings of one scenario, including those that depend on its system under test.
-#[must_use]
 pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
     warnings_with(settings, loaded, |subject| {
         why_inapplicable(subject, None, &loaded.scenario)
@@ -128,7 +127,6 @@ fn warnings_with(
 }
 
 /// Returns the warning that a sweep refuses or skips `loaded` for `reason`.
-#[must_use]
 pub fn inapplicable_warning(loaded: &Loaded, reason: String) -> Warning {
     let help = "a sweep does not run this scenario: change it, or select another engine";
     let wrong = Diagnostic::new(reason, "skipped", help);
@@ -347,7 +345,6 @@ pub(crate) fn loaded_plan(
 }
 
 /// Returns the `[repro]` section for a reproducer of `plan`.
-#[must_use]
 pub(crate) fn repro_section(plan: &Plan, origin: &ReproMetadata) -> Repro {
     Repro {
         scenario: plan.scenario.clone(),

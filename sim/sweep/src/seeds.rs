@@ -26,7 +26,6 @@ pub enum SeedsArgument {
 impl SeedsArgument {
     /// Returns the range. A random range starts at the top 48 bits of `entropy`, which leaves room
     /// for its length.
-    #[must_use]
     pub const fn resolve(self, entropy: u64) -> Seeds {
         match self {
             Self::Range(seeds) => seeds,
@@ -79,7 +78,6 @@ impl FromStr for SeedsArgument {
 }
 
 /// Returns the number of days since 1970-01-01 in UTC, for seed ranges that advance daily.
-#[must_use]
 pub fn days_since_epoch() -> u64 {
     UNIX_EPOCH
         .elapsed()
@@ -111,7 +109,6 @@ pub struct Shard {
 
 impl Shard {
     /// Whether this shard executes run `number`, counted from 0 over the whole sweep.
-    #[must_use]
     pub const fn contains(self, number: u64) -> bool {
         number % self.of == self.index - 1
     }

@@ -89,7 +89,6 @@ impl Settings {
 
     /// Returns the command-line argument that selects `scenario`: its file if the user gave a path,
     /// and otherwise its name.
-    #[must_use]
     pub fn argument_for(&self, scenario: &str) -> String {
         let (name, cell) = split_cell(scenario);
         let spellings = [SCENARIOS.shown(name), name];

@@ -68,7 +68,6 @@ fn is_shrinkable(failure: &Failure) -> bool {
 
 /// The progress of [`shrink_failures`].
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum ShrinkProgress<'a> {
     /// Shrinking starts, for this many failures. There is at least one.
     Started(usize),

@@ -28,7 +28,6 @@ pub struct ShrinkResult {
 /// Returns the number of events for shrinking or explaining a run of `subject`. The user's `asked`
 /// budget and the command's `usual` one are in millions. A slow engine gets at most one million, and a
 /// server 300,000, unless the user asks for more, because the usual budget would take it hours.
-#[must_use]
 pub fn event_budget(asked: Option<u64>, usual: u64, subject: &dyn Subject) -> u64 {
     let limit = if subject.declared_platform().is_boot_costly {
         300_000
@@ -41,7 +40,6 @@ pub fn event_budget(asked: Option<u64>, usual: u64, subject: &dyn Subject) -> u6
 }
 
 /// Creates the [`TrialRunner`] for a run that fails with `goal`. `budget` is in events.
-#[must_use]
 pub fn trial_runner_for<'a>(
     spec: RunSpec,
     origin: &ReproMetadata,

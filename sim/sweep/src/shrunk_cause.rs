@@ -19,7 +19,6 @@ use crate::stored_details;
 const CRASHES: [&str; 3] = ["power-loss", "kill", "reboot"];
 
 /// Describes the fault that `check` injects itself, if it is an audit.
-#[must_use]
 pub fn fault_of_audit(check: &str) -> Option<&'static str> {
     match check {
         LAST_QUORUM_AUDIT => Some("the audit's power loss on all replicas"),

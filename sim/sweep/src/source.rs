@@ -145,7 +145,6 @@ pub struct Selection {
 
 impl Selection {
     /// Returns the names of the scenarios, followed by those of the reproducers.
-    #[must_use]
     pub fn all(&self) -> Vec<&str> {
         let once = self.once.iter().map(|(name, _)| name);
         self.names.iter().chain(once).map(String::as_str).collect()
@@ -165,7 +164,6 @@ impl Selection {
 
 /// Returns what `plan` requires of all runs of its scenario together. Milestones that cannot be
 /// observed in `subject`, or under the scope `scope`, are omitted.
-#[must_use]
 pub(crate) fn sweep_requirements(
     plan: &Plan,
     subject: Option<&dyn Subject>,
@@ -195,7 +193,6 @@ pub(crate) fn sweep_requirements(
 }
 
 /// Returns the fault kinds that occur in `plans` but can never affect `subject`.
-#[must_use]
 pub fn ineffective_fault_kinds(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
     let mut effective = BTreeMap::new();
     for plan in plans {
@@ -224,7 +221,6 @@ fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 /// These are the plan's faults that can affect `subject`, and the background network faults that
 /// are likely to occur among `messages` deliveries. A sweep in which such a kind never takes effect
 /// is vacuous.
-#[must_use]
 pub fn planned_fault_kinds(
     plan: &Plan,
     subject: Option<&dyn Subject>,

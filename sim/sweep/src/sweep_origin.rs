@@ -40,7 +40,6 @@ impl SweepOrigin {
 }
 
 /// Returns the folder whose scenarios `settings` select in place of the default suite, if there is one.
-#[must_use]
 pub fn local_suite(settings: &Settings) -> Option<String> {
     let is_local = settings.scenarios.is_empty()
         && Library::standard(&names()).is_ok_and(|it| !it.is_built_in());
@@ -49,13 +48,11 @@ pub fn local_suite(settings: &Settings) -> Option<String> {
 
 /// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
 /// engine is built in or the folder is from release 0.1.3 or older.
-#[must_use]
 pub fn recorded_program(folder: &Path) -> Option<String> {
     SweepOrigin::read(folder).program
 }
 
 /// Returns the option that selects the engine of a reproducer in `folder`, and its value.
-#[must_use]
 pub fn engine_of_reproducers(folder: &Path) -> Option<(&'static str, String)> {
     let failures = std::fs::read_dir(folder.join("failures")).ok()?.flatten();
     let files = failures.map(|it| it.path().join(REPRO_FILE));

@@ -138,13 +138,11 @@ pub fn execution_options<'a>(
 }
 
 /// Creates the result folder at `path`.
-#[must_use]
 pub fn create_folder(path: &Path, info: &RunInfo) -> ResultFolder {
     ResultFolder::create(OutputFolder::new(path), info).expect("the write succeeds")
 }
 
 /// Returns `path` as an output of a command without inputs.
-#[must_use]
 pub fn output_file(path: &Path) -> OutputFile {
     let mut guard = OutputGuard::without_engine([]);
     guard.file("--out", path).expect("the file is writable")

@@ -136,7 +136,6 @@ impl TrackFile {
     }
 
     /// Returns the text of the file.
-    #[must_use]
     pub fn text(&self) -> String {
         self.lines
             .iter()

@@ -55,7 +55,6 @@ pub enum WorkerMessage {
 
 impl WorkerMessage {
     /// Parses a line of a worker's output. Returns `None` if it is not a protocol line.
-    #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         let (word, rest) = line.strip_prefix(PROTOCOL_PREFIX)?.split_once(' ')?;
         match word {
@@ -115,7 +114,6 @@ pub(crate) const LOG_STEPS_ENV: &str = "SYNOD_WORKER_AFTER_A_DEATH";
 /// Executes jobs until standard input closes. Returns the exit status.
 ///
 /// With the coordinator's `weights` of the default suite, a short sweep loads only the scenarios that it runs.
-#[must_use]
 pub fn work(weights: &[u32]) -> u8 {
     work_from(memory_limit::ADDRESS_SPACE_BYTES, |settings| {
         scenario_source::open_with_weights(settings, weights)
@@ -124,7 +122,6 @@ pub fn work(weights: &[u32]) -> u8 {
 
 /// As [`work`], with the source that `open` returns. `address_space` is the memory limit in bytes
 /// for runs of standard length.
-#[must_use]
 pub(crate) fn work_from(
     address_space: u64,
     open: impl FnOnce(&Settings) -> Result<Box<dyn PlanSource>, SourceError>,

@@ -39,13 +39,11 @@ pub(crate) fn on_exit(worker: u32) {
 }
 
 /// Describes the workers' runs, as they were up to a second ago.
-#[must_use]
 pub fn running() -> Vec<RunStatus> {
     collected().running.values().flatten().cloned().collect()
 }
 
 /// Takes the costs of the workers' runs.
-#[must_use]
 pub fn take_cpu_costs() -> CpuCosts {
     std::mem::take(&mut collected().costs)
 }

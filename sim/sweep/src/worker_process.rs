@@ -238,7 +238,6 @@ impl WorkerProcess {
     ///
     /// Measuring CPU time keeps a busy machine from causing false hangs. A blocked run uses no CPU
     /// time, so it is limited to ten times as much wall time.
-    #[must_use]
     pub(crate) fn check_time_limit(&mut self, most: Duration) -> Option<LossReason> {
         let wall = self.began.0.read();
         let cpu = self.began.1.zip(process_cpu_time(self.process.id()));

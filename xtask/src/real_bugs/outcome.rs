@@ -79,8 +79,13 @@ fn untraced_failures(
         let mut kinds = BTreeMap::new();
         for failure in sweeps[release].failures.iter().filter(is_untraced) {
             // Numbers and source positions differ between releases.
-            let message = &failure.message;
-            let message = normalise(split_site(&message).0.lines().next().unwrap_or_default());
+            let message = normalise(
+                split_site(&failure.message)
+                    .0
+                    .lines()
+                    .next()
+                    .unwrap_or_default(),
+            );
             let kind = format!("`{}`: {message}", failure.check);
             kinds.entry(kind).or_insert_with(|| describe(failure));
         }

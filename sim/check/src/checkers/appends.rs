@@ -88,7 +88,6 @@ pub struct AppendChecker {
 
 impl AppendChecker {
     /// Returns the number of reads checked so far.
-    #[must_use]
     pub const fn checked(&self) -> u64 {
         self.checked
     }

@@ -34,7 +34,6 @@ fn split(index: u64) -> (usize, usize) {
 
 impl<T: Clone + Default> CowVec<T> {
     /// Returns the entry at `index`, or `None` if its chunk was never written.
-    #[must_use]
     pub fn get(&self, index: u64) -> Option<&T> {
         let (chunk, place) = split(index);
         Some(&self.chunks.get(chunk)?.as_ref()?[place])
@@ -67,7 +66,6 @@ impl<T: Clone + Default> CowVec<T> {
     }
 
     /// Returns the heap usage in bytes, including chunks that are shared with copies.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         let held = self.chunks.iter().flatten().count();
         (held * CHUNK_LEN * size_of::<T>() + self.chunks.len() * size_of::<usize>()) as u64
@@ -107,7 +105,6 @@ impl<T: Clone + Default> SessionTable<T> {
     }
 
     /// Returns the heap usage in bytes, including chunks that are shared with copies.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         self.sessions
             .iter()

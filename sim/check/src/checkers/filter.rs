@@ -51,7 +51,6 @@ pub struct CheckFilter {
 
 impl CheckFilter {
     /// Enables only the checks in `names`, or all checks if `names` is empty.
-    #[must_use]
     pub fn only(names: impl IntoIterator<Item = impl Into<String>>) -> Self {
         let stored = |name: String| CHECKS.stored(&name).to_owned();
         let mut only: Vec<String> = names.into_iter().map(Into::into).map(stored).collect();
@@ -61,14 +60,12 @@ impl CheckFilter {
     }
 
     /// Enables no check.
-    #[must_use]
     pub fn none() -> Self {
         // No check has this name.
         Self::only([""])
     }
 
     /// Returns this filter with `excluded` disabled. `all` lists the names of all existing checks.
-    #[must_use]
     pub fn without<'c>(&self, excluded: &[&str], all: impl Iterator<Item = &'c str>) -> Self {
         let left = all.filter(|check| self.is_enabled(check) && !excluded.contains(check));
         let left: Vec<&str> = left.collect();
@@ -80,20 +77,17 @@ impl CheckFilter {
     }
 
     /// Returns whether the filter is unrestricted.
-    #[must_use]
     pub const fn is_unrestricted(&self) -> bool {
         self.only.is_empty()
     }
 
     /// Returns whether the check called `name` is enabled.
-    #[must_use]
     pub fn is_enabled(&self, name: &str) -> bool {
         self.only.is_empty() || self.only.iter().any(|enabled| enabled == name)
     }
 
     /// Returns the selected names if `has_compared` is false for all of them, which makes a pass
     /// vacuous. Otherwise returns an empty slice.
-    #[must_use]
     pub fn vacuous(&self, has_compared: impl Fn(&str) -> bool) -> &[String] {
         // These two checks count no comparisons in a healthy run.
         let has_run = |name| [CONTRACT, UNEXPLAINED_HALT].contains(&name) || has_compared(name);
@@ -107,7 +101,6 @@ impl CheckFilter {
     }
 
     /// Returns the selected names, sorted. Empty means all checks.
-    #[must_use]
     pub fn selected(&self) -> &[String] {
         &self.only
     }

@@ -198,7 +198,6 @@ pub const SUBSCRIPTIONS: SignalMask = SignalMask::BOOTS
 impl ReferenceModel {
     /// Creates the model of a cluster of `replicas` replicas. `media` is whether a disk reader will
     /// report durable accepts and promises.
-    #[must_use]
     pub fn new(replicas: u8, media: bool) -> Self {
         let founders: Vec<Node> = (0..replicas).map(Node).collect();
         Self {
@@ -219,7 +218,6 @@ impl ReferenceModel {
 
     /// Returns the true simulated time of the signal or event that is being checked. It is current
     /// even if no enabled check uses the rest of the model.
-    #[must_use]
     pub const fn now(&self) -> Instant {
         self.now
     }
@@ -231,13 +229,11 @@ impl ReferenceModel {
     }
 
     /// Returns whether there is a disk reader, so that the model knows which values are chosen.
-    #[must_use]
     pub const fn reads_disks(&self) -> bool {
         self.has_disk_reader
     }
 
     /// Returns the hash of the value that is chosen in `slot`.
-    #[must_use]
     pub fn chosen(&self, slot: u64) -> Option<u64> {
         self.chosen
             .get(slot)
@@ -246,13 +242,11 @@ impl ReferenceModel {
     }
 
     /// Returns the first slot that is not chosen.
-    #[must_use]
     pub const fn chosen_below(&self) -> u64 {
         self.chosen_below
     }
 
     /// Returns the highest durable promise of `node`.
-    #[must_use]
     pub fn promised(&self, node: Node) -> PackedBallot {
         self.acceptors
             .get(usize::from(node.0))
@@ -261,19 +255,16 @@ impl ReferenceModel {
 
     /// Returns whether the latest durable accept was a rewrite of one already on that replica's
     /// disk.
-    #[must_use]
     pub const fn is_rewritten(&self) -> bool {
         self.is_rewritten
     }
 
     /// Returns the proposals and durable accepts of all slots.
-    #[must_use]
     pub const fn tallies(&self) -> &Tallies {
         &self.tallies
     }
 
     /// Returns the promises that were sent.
-    #[must_use]
     pub const fn sent_promises(&self) -> &SentPromises {
         &self.grants
     }
@@ -295,13 +286,11 @@ impl ReferenceModel {
     }
 
     /// Returns the number of steps checked so far.
-    #[must_use]
     pub const fn checked(&self) -> u64 {
         self.checked
     }
 
     /// Returns the model's approximate heap usage in bytes.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         self.chosen.bytes()
             + self.tallies.bytes()
@@ -747,7 +736,6 @@ impl ReferenceModel {
 
     /// Returns whether a completed repair excuses `node` for losing its accept for `slot` at
     /// `ballot`.
-    #[must_use]
     pub fn may_have_lost(&self, node: Node, slot: u64, ballot: PackedBallot) -> bool {
         self.lost_accepts(node, slot, ballot).is_some()
     }

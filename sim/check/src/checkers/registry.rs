@@ -24,7 +24,6 @@ macro_rules! checkers {
         $(use self::$field::$checker;)+
 
         /// Returns [`Checker::FAILS_WITHOUT_CLUSTER`] of the check with this name.
-        #[must_use]
         pub fn fails_without_cluster(check: &str) -> bool {
             $((<$checker>::FAILS_WITHOUT_CLUSTER && check == <$checker>::NAME))||+
         }

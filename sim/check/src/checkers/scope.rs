@@ -34,7 +34,6 @@ impl CheckScope {
     }
 
     /// Returns the name that flags and reproducers use.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::All => "all",
@@ -44,7 +43,6 @@ impl CheckScope {
 
     /// Returns the instrumentation level for this scope. A failed assertion ends a run, so
     /// assertions are not evaluated if `filter` disables the `contract` check.
-    #[must_use]
     pub fn probe(self, filter: &CheckFilter) -> ProbeLevel {
         match self {
             Self::All if filter.is_enabled(CONTRACT) => ProbeLevel::Full,

@@ -34,13 +34,11 @@ impl PromiseChunk {
 
     /// Returns whether `slot` is in the chunk's range. A slot in the range without a report means
     /// that the sender has no accept there.
-    #[must_use]
     pub fn covers(&self, slot: u64) -> bool {
         self.promise.from <= slot && self.promise.next.is_none_or(|next| slot < next)
     }
 
     /// Returns the chunk's report for `slot`.
-    #[must_use]
     pub fn report(&self, slot: u64) -> Option<&PromiseEntry> {
         let reports = &self.promise.reports;
         let at = reports.binary_search_by_key(&slot, |report| report.slot);
@@ -63,7 +61,6 @@ pub struct SentPromises {
 
 impl SentPromises {
     /// Creates an empty record for a cluster of `replicas` replicas.
-    #[must_use]
     pub fn new(replicas: u8) -> Self {
         Self {
             campaigns: vec![Campaign::default(); usize::from(replicas)],
@@ -129,7 +126,6 @@ impl SentPromises {
 
     /// Returns the chunks that were sent for `ballot`. The result is empty once its candidate has
     /// been promised a higher ballot.
-    #[must_use]
     pub fn of(&self, ballot: PackedBallot) -> &[PromiseChunk] {
         match self.campaigns.get(usize::from(ballot.owner().0)) {
             Some(campaign) if campaign.ballot == ballot => &campaign.chunks,
@@ -151,7 +147,6 @@ impl SentPromises {
     }
 
     /// Returns the approximate heap usage in bytes.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         let pages = self.campaigns.iter().flat_map(|campaign| &campaign.chunks);
         pages

@@ -114,7 +114,6 @@ impl SignalMask {
     pub const SHOWN: Self = Self(Self::ALL.0 & !(Self::BOOTS.0 | Self::LULLS.0));
 
     /// Returns the kinds that are available for `subject`.
-    #[must_use]
     pub fn available_for(subject: &dyn Subject) -> Self {
         let facts = match subject.tells_facts() {
             FactLevel::Nothing => Self::default(),
@@ -133,7 +132,6 @@ impl SignalMask {
     ///
     /// The names appear in result files: `media` is the disk reader, and `facts` are
     /// instrumentation events.
-    #[must_use]
     pub const fn missing_in(self, available: Self) -> Option<&'static str> {
         if self.intersects(available) {
             None
@@ -149,7 +147,6 @@ impl SignalMask {
     /// Returns the kinds by which checkers subscribe to `event` itself. They receive any other event
     /// as a [`Signal`], or not at all.
     #[inline]
-    #[must_use]
     pub const fn of_event(event: &Event<'_>) -> Self {
         match event {
             Event::ReadFeatures { .. } => Self::CLIENTS.union(Self::PROTOCOL),
@@ -180,7 +177,6 @@ impl SignalMask {
 
     /// Returns whether the two sets intersect.
     #[inline]
-    #[must_use]
     pub const fn intersects(self, other: Self) -> bool {
         self.0 & other.0 != 0
     }
@@ -189,7 +185,6 @@ impl SignalMask {
 impl Signal<'_> {
     /// Returns the kind of this signal.
     #[inline]
-    #[must_use]
     pub const fn kind(&self) -> SignalMask {
         match self {
             Self::Boot(_) | Self::Ready(_) | Self::PowerLost(_) => SignalMask::BOOTS,
@@ -238,7 +233,6 @@ impl PackedBallot {
     pub const MAX: Self = Self(u64::MAX);
 
     /// Packs a (round, replica) pair. Rounds from 2^56 on saturate to [`Self::MAX`].
-    #[must_use]
     pub const fn of(pair: (u64, u8)) -> Self {
         if pair.0 >= 1 << 56 {
             Self(u64::MAX)
@@ -248,13 +242,11 @@ impl PackedBallot {
     }
 
     /// Returns the ballot as (round, replica).
-    #[must_use]
     pub const fn pair(self) -> (u64, u8) {
         (self.0 >> 8, self.owner().0)
     }
 
     /// Returns the only replica that may lead at this ballot.
-    #[must_use]
     pub const fn owner(self) -> Node {
         Node((self.0 & 0xff) as u8)
     }

@@ -91,7 +91,6 @@ impl Suite {
     }
 
     /// Whether `check` needs a disk reader or instrumentation events that `subject` lacks.
-    #[must_use]
     pub fn lacks_instrumentation(subject: &dyn Subject, check: &str) -> bool {
         let available = SignalMask::available_for(subject);
         let mut needs = Checkers::NEEDS.iter().filter(|(name, _)| *name == check);
@@ -99,7 +98,6 @@ impl Suite {
     }
 
     /// Whether `check` needs a log event that `subject` does not report.
-    #[must_use]
     pub fn lacks_log_events(subject: &dyn Subject, check: &str) -> bool {
         let needs = Checkers::LOG_EVENTS
             .iter()
@@ -109,7 +107,6 @@ impl Suite {
     }
 
     /// Creates a suite for a new run.
-    #[must_use]
     pub fn new(config: SuiteConfig) -> Self {
         let SuiteConfig {
             replicas,
@@ -171,7 +168,6 @@ impl Suite {
     }
 
     /// Returns whether `name` is one of the suite's black-box checks.
-    #[must_use]
     pub fn is_black_box(name: &str) -> bool {
         Self::NAMES
             .iter()
@@ -180,7 +176,6 @@ impl Suite {
     }
 
     /// Returns the first violation.
-    #[must_use]
     pub const fn failure(&self) -> Option<&RunFailure> {
         self.violation.as_ref()
     }
@@ -198,7 +193,6 @@ impl Suite {
 
     /// Returns a suite for an audit fork. It has `always`, and the black-box checkers with their current
     /// state. Pending operations stay pending unless the fork completes them.
-    #[must_use]
     pub fn auditor(&self) -> Self {
         let always = Self::NAMES.iter().position(|name| *name == ALWAYS);
         let kept = self.listening & (Checkers::client_visible() | always.map_or(0, |at| 1 << at));
@@ -227,7 +221,6 @@ impl Suite {
     }
 
     /// Returns whether the check called `name` is enabled.
-    #[must_use]
     pub fn is_enabled(&self, name: &str) -> bool {
         Self::NAMES
             .iter()
@@ -246,7 +239,6 @@ impl Suite {
     }
 
     /// Returns the suite's approximate memory usage in bytes.
-    #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         self.checkers.bytes() + self.model.bytes() + self.model.logs.bytes()
     }

@@ -24,7 +24,6 @@ pub struct Tally {
 
 impl Tally {
     /// Returns whether `node` has durably accepted this proposal.
-    #[must_use]
     pub const fn is_accepted_by(&self, node: Node) -> bool {
         self.voters >> node.0 & 1 == 1
     }
@@ -47,20 +46,17 @@ pub struct Tallies {
 
 impl Tallies {
     /// Returns the tallies of `slot`, in the order in which they were first seen.
-    #[must_use]
     pub fn of(&self, slot: u64) -> &[Tally] {
         self.slots.get(slot).map_or(&[], |tallies| tallies)
     }
 
     /// Returns whether `node` has a durable accept for `slot` at exactly `ballot`.
-    #[must_use]
     pub fn has_accepted(&self, node: Node, slot: u64, ballot: PackedBallot) -> bool {
         let has = |tally: &Tally| tally.ballot == ballot && tally.is_accepted_by(node);
         self.of(slot).iter().any(has)
     }
 
     /// Returns the hash of the value that was proposed for `slot` at `ballot`.
-    #[must_use]
     pub fn proposed(&self, slot: u64, ballot: PackedBallot) -> Option<u64> {
         let mut tallies = self.of(slot).iter();
         tallies
@@ -69,7 +65,6 @@ impl Tallies {
     }
 
     /// Returns the highest durable accept of `node` for `slot` below `ballot`.
-    #[must_use]
     pub fn accept_below(&self, node: Node, slot: u64, ballot: PackedBallot) -> Option<&Tally> {
         highest_below(self.of(slot), node, ballot)
     }
@@ -138,7 +133,6 @@ impl Tallies {
     }
 
     /// Returns the heap usage in bytes, including chunks that are shared with copies.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         self.slots.bytes()
     }

@@ -121,7 +121,6 @@ pub struct Cursor {
 
 impl Cursor {
     /// Returns the point before the first event of the position `from`.
-    #[must_use]
     pub const fn at(from: u64) -> Self {
         Self { from, taken: None }
     }
@@ -207,7 +206,6 @@ const fn stride(rules: StreamRules) -> Place {
 #[allow(clippy::missing_errors_doc, reason = "each error is a violation")]
 impl FeedHistory {
     /// Returns an empty history.
-    #[must_use]
     pub const fn new(feed: Feed, first_position: u64, rules: StreamRules) -> Self {
         Self {
             feed,
@@ -277,7 +275,6 @@ impl FeedHistory {
     }
 
     /// Returns whether a compaction that no promise limits has removed a write that no consumer has seen.
-    #[must_use]
     pub fn has_unchecked_compaction(&self) -> bool {
         let has_promise = self.rules.keeps_newest > 0 || self.rules.keeps_until_maintenance;
         !has_promise
@@ -300,7 +297,6 @@ impl FeedHistory {
     }
 
     /// Returns whether the write of `change` began at or after `event`.
-    #[must_use]
     pub fn began_since(&self, change: &Change, event: u64) -> bool {
         self.ids
             .get(change)
@@ -308,7 +304,6 @@ impl FeedHistory {
     }
 
     /// Returns whether a write that began at or after `event` is acknowledged.
-    #[must_use]
     pub fn has_acknowledged_since(&self, event: u64) -> bool {
         self.writes
             .iter()
@@ -318,7 +313,6 @@ impl FeedHistory {
     }
 
     /// Returns the positions of the delivered events, in order.
-    #[must_use]
     pub fn positions(&self) -> impl ExactSizeIterator<Item = u64> {
         self.stream.positions().map(|it| self.position_of(it))
     }

@@ -13,25 +13,21 @@ pub struct MessageCounts {
 
 impl MessageCounts {
     /// Returns the number of confirmed messages that were not delivered.
-    #[must_use]
     pub const fn lost(&self) -> u32 {
         self.confirmed.saturating_sub(self.delivered)
     }
 
     /// Returns the number of deliveries of a value that was never sent.
-    #[must_use]
     pub const fn unexpected(&self) -> u32 {
         if self.sent == 0 { self.delivered } else { 0 }
     }
 
     /// Returns the number of repeated deliveries.
-    #[must_use]
     pub const fn duplicated(&self) -> u32 {
         self.delivered.saturating_sub(self.sent) - self.unexpected()
     }
 
     /// Returns the number of unconfirmed messages that were delivered.
-    #[must_use]
     pub fn recovered(&self) -> u32 {
         self.delivered.min(self.sent).saturating_sub(self.confirmed)
     }

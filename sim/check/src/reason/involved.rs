@@ -11,7 +11,6 @@ use super::value::Value;
 /// The replicas, slots, ballots and client operation of a failure. Each list has the most relevant
 /// item first, and no duplicates.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Involved {
     replicas: Vec<u8>,
     /// The [kind](super::FailureReason::kind) of the reason and of each reason within it.
@@ -41,7 +40,6 @@ pub struct Involved {
 
 impl Involved {
     /// Returns what is known about a failure of which only the `message` is left.
-    #[must_use]
     pub fn of_text(message: &str) -> Self {
         Self::of_message("", message)
     }

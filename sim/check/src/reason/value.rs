@@ -9,7 +9,6 @@ macro_rules! values {
     ($($(#[$doc:meta])* $role:ident($type:ty),)+) => {
         /// The value of a parameter.
         #[derive(Clone, Debug)]
-        #[non_exhaustive]
         pub enum Value {
             $($(#[$doc])* $role($type),)+
         }

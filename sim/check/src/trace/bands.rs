@@ -15,7 +15,6 @@ use crate::trace::pretty::Pretty;
 
 /// The subject of a [`Band`]. Bands with the same subject never overlap.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum BandSubject {
     /// The newest epoch and cluster version that any replica has adopted.
     Epoch,
@@ -37,7 +36,6 @@ impl Display for BandSubject {
 
 /// An interval in which a subject has one value.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Band {
     /// The subject.
     pub subject: BandSubject,

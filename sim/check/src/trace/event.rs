@@ -43,7 +43,6 @@ pub struct InFlightReply {
 
 impl InFlightReply {
     /// Returns the event that the reply's arrival would cause.
-    #[must_use]
     pub const fn as_event(&self) -> Event<'_> {
         Event::Returned {
             process: self.process,
@@ -377,7 +376,6 @@ impl Event<'_> {
     /// Returns whether the event uses up an event number. Any other event has the number of the
     /// next one. Stored histories and reproducers refer to event numbers, so this must not change.
     #[inline]
-    #[must_use]
     pub const fn is_numbered(&self) -> bool {
         !matches!(
             self,

@@ -71,7 +71,6 @@ pub struct ReplicaState {
 impl Line {
     /// Returns whether the text contains `word` as a whole word, such as the written value `p2.117`
     /// or the log position `32.0`.
-    #[must_use]
     pub fn mentions(&self, word: &str) -> bool {
         let mut words = self.text.split([' ', ';', ',', ':', '(', ')']);
         words.any(|candidate| candidate == word)
@@ -79,7 +78,6 @@ impl Line {
 
     /// Returns whether the line is a replica's own log output. Such output may contain wall-clock
     /// times or addresses, so it must be ignored when two event logs are compared.
-    #[must_use]
     pub fn is_note(&self) -> bool {
         self.about.kind.as_deref() == Some(NOTE)
     }
@@ -98,13 +96,11 @@ pub const FILE_BYTES_MAX: usize = 256 << 20;
 const OMITTED: &str = "omitted";
 
 /// Formats the lines up to verbosity `depth` for a file, one per line of text.
-#[must_use]
 pub fn text_of(log: &EventLog, depth: LogDepth) -> String {
     end_of(log, FILE_BYTES_MAX, &|line| text_line(line, depth)).0
 }
 
 /// Formats `line` with a line end, or returns an empty string if it is not shown at verbosity `depth`.
-#[must_use]
 pub fn text_line(line: &Line, depth: LogDepth) -> String {
     if line.depth <= depth {
         escape_controls(&format!("{line}\n")).into_owned()
@@ -114,14 +110,12 @@ pub fn text_line(line: &Line, depth: LogDepth) -> String {
 }
 
 /// Formats `line` as JSON, with a line end.
-#[must_use]
 pub fn json_line(line: &Line) -> String {
     serde_json::to_string(line).expect("a line can be serialized") + "\n"
 }
 
 /// Formats as many of the last lines of `log` as fit into `bytes_max`. If others are left out, the text starts
 /// with a line that says so, whose sentence is returned too.
-#[must_use]
 pub fn end_of(
     log: &EventLog,
     bytes_max: usize,
@@ -204,7 +198,6 @@ pub struct EventLogRecorder {
 
 impl EventLogRecorder {
     /// Creates an empty event log. Without a `subject`, messages are shown only by their length.
-    #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
             reader: subject.and_then(|subject| subject.reader()),
@@ -226,7 +219,6 @@ impl EventLogRecorder {
     }
 
     /// Returns the event log, and one line per replica with its final state.
-    #[must_use]
     pub fn finish(mut self) -> (EventLog, Vec<String>) {
         for (block, hashes) in self.unnamed.iter().enumerate() {
             if hashes.iter().any(|it| self.names.value(it.1).is_some()) {

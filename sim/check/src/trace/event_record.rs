@@ -18,7 +18,6 @@ const REMARKS: [&str; 4] = [crate::CONSUMER_LINE, "operator", "excused", "fault-
 
 /// The typed form of a run's failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TypedTrace {
     /// What the run's failure is about, or `None` if only its message is known.
     pub failure: Option<Involved>,
@@ -29,13 +28,11 @@ pub struct TypedTrace {
 
 impl TypedTrace {
     /// Returns whether nothing is known, as for a run that has passed.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.failure.is_none() && self.stacks.is_empty()
     }
 
     /// Returns what the failure of `record`, the result of this run, is about.
-    #[must_use]
     pub fn involved(&self, record: &RunRecord) -> Involved {
         let (check, message) = (record.check(), record.message());
         let of_text = || Involved::of_message(check, message);
@@ -45,7 +42,6 @@ impl TypedTrace {
 
 /// The type and the details of a logged event.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct EventRecord {
     /// The type of the event.
     pub kind: EventKind,
@@ -75,7 +71,6 @@ pub struct EventRecord {
 
 /// The type of a logged event.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum EventKind {
     /// A client invoked an operation as this process of the history.
     Invocation(u32),
@@ -194,7 +189,6 @@ impl EventKind {
 
 /// The content of a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum MessageContent {
     /// A promise (phase 1b).
     Promise,
@@ -210,7 +204,6 @@ pub enum MessageContent {
 
 /// Returns the unique label of a value that the workload wrote, without any padding: `p2.117`.
 /// Returns `None` for any other value, and for a list of appended values.
-#[must_use]
 pub fn value_label(value: &str) -> Option<&str> {
     let (process, rest) = value.strip_prefix('p')?.split_once('.')?;
     process.parse::<u32>().ok()?;

@@ -41,7 +41,6 @@ impl Excerpt {
     /// - the first `recent / 10` that are in `focus`, or belong to an operation that is;
     /// - the last `recent / 5` faults, restarts and elections;
     /// - for each replica, the last line of each kind that changed its state.
-    #[must_use]
     pub fn of(log: &EventLog, focus: &Focus, recent: usize) -> Self {
         let end = match (log.len(), focus.until) {
             (len, Some(until)) if len > recent => log.partition_point(&|it| it.number <= until),

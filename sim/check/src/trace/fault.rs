@@ -20,7 +20,6 @@ pub enum FaultStage {
 
 impl FaultStage {
     /// Returns the stage's spelling in a line's tags and in `--kind`.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Begins => "begins",
@@ -54,7 +53,6 @@ impl FaultIdentity {
     }
 
     /// Returns the kind of the fault, such as `pause`.
-    #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }

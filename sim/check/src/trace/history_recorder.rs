@@ -61,7 +61,6 @@ type Reread = (u32, Call, Stamp, Outcome, Stamp);
 
 impl HistoryRecorder {
     /// Returns the history as JSON lines.
-    #[must_use]
     pub fn into_history(mut self) -> String {
         for (process, call, since, outcome, until) in std::mem::take(&mut self.reread) {
             self.push(self.line(since, process, "invoke", &call, None, None));

@@ -27,7 +27,6 @@ pub fn set_capture(enabled: bool) {
 
 /// Removes and returns the lines captured on this thread.
 #[inline]
-#[must_use]
 pub fn take_captured() -> Vec<String> {
     LINES.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take).unwrap_or_default())
 }
@@ -38,7 +37,6 @@ pub struct LogCapture;
 impl LogCapture {
     /// Returns whether to capture an event: its level is `info` or more severe, and it does not
     /// come from the harness.
-    #[must_use]
     pub fn wants(metadata: &Metadata<'_>) -> bool {
         *metadata.level() <= Level::INFO && metadata.target() != LOG_TARGET
     }

@@ -46,7 +46,6 @@ pub struct OperationNames {
 
 impl OperationNames {
     /// Creates an empty index. Without a `subject`, messages are described only by their length.
-    #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
             subject,
@@ -124,7 +123,6 @@ impl OperationNames {
     }
 
     /// Returns the operations in the value with this hash, once a replica has applied it.
-    #[must_use]
     pub fn value(&self, hash: u64) -> Option<&str> {
         self.values.get(&hash).map(|(name, _)| &name[..])
     }
@@ -141,14 +139,12 @@ impl OperationNames {
     }
 
     /// Describes the operation in a client's request, such as `put(k1, v)`.
-    #[must_use]
     pub fn request(&self, client: Client, request: (u64, u64)) -> String {
         let call = self.call(client, request);
         call.map_or_else(|| describe_by_number(request), |it| self.describe(it))
     }
 
     /// Describes the operation in a session's request with its client, such as `c1's put(k1, v)`.
-    #[must_use]
     pub fn client_request(&self, session: u64, sequence: u64) -> String {
         match self.operations.get(&(Ok(session), sequence)) {
             Some((client, call)) => format!("{client}'s {}", self.describe(call)),

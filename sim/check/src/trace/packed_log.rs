@@ -32,56 +32,47 @@ pub struct EventLog {
 
 impl EventLog {
     /// Creates an empty log.
-    #[must_use]
     pub const fn new() -> Self {
         Self { blocks: Vec::new() }
     }
 
     /// Reassembles a log from the [`Self::blocks`] of the same build.
-    #[must_use]
     pub const fn from_blocks(blocks: Vec<Arc<[u8]>>) -> Self {
         Self { blocks }
     }
 
     /// Returns the stored form of the log.
-    #[must_use]
     pub fn blocks(&self) -> &[Arc<[u8]>] {
         &self.blocks
     }
 
     /// Returns the number of lines.
-    #[must_use]
     pub fn len(&self) -> usize {
         let last = self.blocks.len().checked_sub(1);
         last.map_or(0, |last| last * BLOCK_LINES + self.block(last).len())
     }
 
     /// Returns whether the log has no line.
-    #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.blocks.is_empty()
     }
 
     /// Iterates over the lines with their records.
-    #[must_use]
     pub fn entries(&self) -> Box<dyn DoubleEndedIterator<Item = LogEntry> + '_> {
         Box::new((0..self.blocks.len()).flat_map(|index| self.block(index)))
     }
 
     /// Iterates over the lines.
-    #[must_use]
     pub fn iter(&self) -> Box<dyn DoubleEndedIterator<Item = Line> + '_> {
         Box::new(self.entries().map(|(line, _)| line))
     }
 
     /// Returns the last line.
-    #[must_use]
     pub fn last(&self) -> Option<Line> {
         self.iter().next_back()
     }
 
     /// Returns the line at `position`.
-    #[must_use]
     pub fn get(&self, position: usize) -> Option<Line> {
         let index = Some(position / BLOCK_LINES).filter(|it| *it < self.blocks.len())?;
         let (line, _) = self.block(index).into_iter().nth(position % BLOCK_LINES)?;
@@ -89,7 +80,6 @@ impl EventLog {
     }
 
     /// Returns the first `len` lines.
-    #[must_use]
     pub fn prefix(&self, len: usize) -> Self {
         let whole = self.blocks.len().min(len / BLOCK_LINES);
         let mut prefix = Self::from_blocks(self.blocks[..whole].to_vec());
@@ -102,7 +92,6 @@ impl EventLog {
     }
 
     /// Returns the number of leading lines that satisfy `is_early`, which no later line may satisfy.
-    #[must_use]
     pub fn partition_point(&self, is_early: &dyn Fn(&Line) -> bool) -> usize {
         let indexes = Vec::from_iter(0..self.blocks.len());
         let begun = indexes.partition_point(|index| is_early(&self.block(*index)[0].0));

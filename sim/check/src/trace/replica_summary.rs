@@ -21,7 +21,6 @@ enum Role {
 
 /// The status of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum ReplicaStatus {
     /// The process has crashed, or has never started.
     #[default]
@@ -38,7 +37,6 @@ pub enum ReplicaStatus {
 
 impl ReplicaStatus {
     /// Returns whether the replica has no process.
-    #[must_use]
     pub const fn has_stopped(self) -> bool {
         matches!(self, Self::Down | Self::Halted)
     }
@@ -56,7 +54,6 @@ impl ReplicaStatus {
 
 /// The state of one replica in its current boot.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ReplicaSummary {
     /// The status of the process.
     pub status: ReplicaStatus,
@@ -148,7 +145,6 @@ impl ReplicaSummaries {
     }
 
     /// Returns the state of `node` in the order of [`STATE_FIELDS`]. An unknown field is empty.
-    #[must_use]
     pub fn fields(&self, node: Node) -> [String; 7] {
         let replica = self.get(node);
         let slot = |slot: Option<u64>| slot.map_or_else(String::new, |slot| slot.to_string());
@@ -179,7 +175,6 @@ impl ReplicaSummaries {
     }
 
     /// Returns one line of text per replica.
-    #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let line = |(node, replica)| match self.configurations.get(&node) {
             // Epoch 0 has the founding members.
@@ -192,7 +187,6 @@ impl ReplicaSummaries {
 
 impl ReplicaSummary {
     /// Returns whether the replica is neither leader nor candidate.
-    #[must_use]
     pub const fn is_follower(&self) -> bool {
         self.role.is_none()
     }

@@ -21,7 +21,6 @@ pub(super) fn recorded(subject: &dyn Subject, (round, owner): BallotPair) -> Bal
 }
 
 /// Returns the text of a recorded ballot, unless it is hidden.
-#[must_use]
 pub fn shown_ballot(ballot: BallotPair) -> Option<String> {
     (ballot.0 < HIDDEN).then(|| Pretty(ballot).to_string())
 }

@@ -138,7 +138,6 @@ impl fmt::Debug for SpacetimeRecorder {
 
 impl SpacetimeRecorder {
     /// Creates a recorder for a run with `replicas` replicas.
-    #[must_use]
     pub fn new(subject: &'static dyn Subject, replicas: u8) -> Self {
         Self {
             subject,
@@ -159,7 +158,6 @@ impl SpacetimeRecorder {
     }
 
     /// Returns the number of replicas.
-    #[must_use]
     pub const fn replicas(&self) -> u8 {
         self.replicas
     }
@@ -171,43 +169,36 @@ impl SpacetimeRecorder {
     }
 
     /// Returns the rows from the discarded part of the run that begin or end a span.
-    #[must_use]
     pub fn span_rows(&self) -> &[Row] {
         &self.lasting
     }
 
     /// Returns the fault that `row` begins, ends or injects.
-    #[must_use]
     pub fn fault(&self, row: &Row) -> Option<&FaultIdentity> {
         self.faults.get(&row.stamp.number).map(Arc::as_ref)
     }
 
     /// Returns the epochs, voters and leases of the whole run.
-    #[must_use]
     pub fn bands(&self) -> &[Band] {
         self.bands.bands()
     }
 
     /// Returns the number of discarded rows that the report would have drawn ([`RowKind::is_shown`]).
-    #[must_use]
     pub const fn discarded(&self) -> u64 {
         self.forgotten
     }
 
     /// Returns the number of discarded invocations.
-    #[must_use]
     pub const fn discarded_calls(&self) -> u32 {
         self.forgotten_calls
     }
 
     /// Returns the replica states before the first of [`Self::rows`].
-    #[must_use]
     pub const fn initial_states(&self) -> &ReplicaSummaries {
         &self.summaries
     }
 
     /// Returns the stamp of the run's last event.
-    #[must_use]
     pub const fn last(&self) -> Stamp {
         self.last
     }
@@ -300,7 +291,6 @@ impl SpacetimeRecorder {
 
 impl RowKind {
     /// Returns whether the row begins or ends a span, such as a downtime, a leadership or a fault.
-    #[must_use]
     pub(crate) const fn bounds_span(&self) -> bool {
         matches!(
             self,
@@ -320,7 +310,6 @@ impl RowKind {
     }
 
     /// Returns whether the report draws the row as its own arrow or marker.
-    #[must_use]
     pub const fn is_shown(&self) -> bool {
         !matches!(
             self,
@@ -334,7 +323,6 @@ impl RowKind {
 
     /// Converts a row that affects a replica's state back into its event. Returns `None` for other
     /// rows.
-    #[must_use]
     pub fn as_event(&self) -> Option<Event<'_>> {
         Some(match self {
             Self::Boot(node, boot) => Event::Boot {

@@ -13,7 +13,6 @@ use crate::trace::names::OperationNames;
 /// A reply to a read at a log position or with a staleness bound. A read that was sent more than once
 /// can have several.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct WeakRead {
     /// The client.
     pub client: Client,
@@ -33,7 +32,6 @@ pub struct WeakRead {
 
 impl WeakRead {
     /// Returns the reply `(node, below, result)` to the read `(client, key, mode, invoked)`.
-    #[must_use]
     pub fn new(
         (client, key, mode, invoked): (Client, Text, ReadMode, Instant),
         (node, below, result): (Node, u64, Return),

@@ -26,7 +26,6 @@ impl InconclusiveReason {
     ];
 
     /// Returns the name that results show in place of a check's name.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Events => "events",

@@ -52,7 +52,6 @@ impl RunChecker {
     }
 
     /// Creates the oracle for a new run. The arguments are those of a [`SuiteConfig`].
-    #[must_use]
     pub fn new(
         replicas: u8,
         reader: Option<&'static dyn Reader>,

@@ -14,7 +14,6 @@ use crate::workload::state_machine::StateMachineChecker;
 
 /// The reason why a run did not pass, with the check that found it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RunFailure {
     /// The class of the failure.
     pub class: Verdict,
@@ -28,7 +27,6 @@ pub struct RunFailure {
 
 impl RunFailure {
     /// Creates a failure without a note.
-    #[must_use]
     pub const fn new(class: Verdict, check: &'static str, reason: FailureReason) -> Self {
         Self {
             class,
@@ -39,13 +37,11 @@ impl RunFailure {
     }
 
     /// Creates a safety violation.
-    #[must_use]
     pub const fn safety(check: &'static str, reason: FailureReason) -> Self {
         Self::new(Verdict::Safety, check, reason)
     }
 
     /// Creates the result of an inconclusive run.
-    #[must_use]
     pub const fn undecided(cause: InconclusiveReason, reason: FailureReason) -> Self {
         Self::new(Verdict::Inconclusive, cause.name(), reason)
     }
@@ -55,7 +51,6 @@ impl RunFailure {
     /// A failed engine assertion (`contract `) is a safety violation. Misuse of the adapter
     /// interface (`port: `) is a panic under the check [`PORT`], and one in a user's state machine is
     /// under `state-machine`. Any other falls under [`PANIC`].
-    #[must_use]
     pub fn of_panic(panic: &CaughtPanic) -> Self {
         if let Some(reason) = StateMachineChecker::of_panic(panic, None) {
             return Self::new(Verdict::Panic, StateMachineChecker::NAME, reason);
@@ -80,7 +75,6 @@ impl RunFailure {
     }
 
     /// Renders the message of a result record.
-    #[must_use]
     pub fn message(&self) -> String {
         with_note(self.reason.to_string(), self.note.clone())
     }
@@ -95,7 +89,6 @@ impl RunFailure {
 }
 
 /// Returns the typed form in which `failure` leaves its run.
-#[must_use]
 pub fn involved_in(failure: &RunFailure) -> Involved {
     let (mut involved, in_fork) = (failure.reason.involved(), failure.reason.in_fork());
     involved.details.in_fork = in_fork.map(|text| with_note(text, failure.note.clone()));

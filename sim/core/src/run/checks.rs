@@ -107,7 +107,6 @@ pub fn checks() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether `check` is a black-box check, and so runs under [`CheckScope::Client`].
-#[must_use]
 pub fn is_client_visible(check: &str) -> bool {
     match DRIVER_CHECKS.iter().find(|it| it.name == check) {
         Some(check) => check.scope == CheckScope::Client,
@@ -116,7 +115,6 @@ pub fn is_client_visible(check: &str) -> bool {
 }
 
 /// Whether `check` is enabled by both `scope` and `filter`.
-#[must_use]
 pub fn is_check_enabled(check: &str, scope: CheckScope, filter: &CheckFilter) -> bool {
     filter.is_enabled(check) && (scope == CheckScope::All || is_client_visible(check))
 }

@@ -47,7 +47,6 @@ pub struct CrashSearchLimits {
 }
 
 /// Injects crashes at the crash points of a run, and calls `on_progress` after each event.
-#[must_use]
 pub fn crash_points(
     spec: &RunSpec,
     bounds: CrashSearchLimits,

@@ -10,7 +10,6 @@ use super::stepping::SteppedRun;
 
 /// The files of one replica.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct DiskImages {
     /// What a process would read, without the files that have an unreadable sector.
     pub visible: BTreeMap<FileName, Vec<u8>>,

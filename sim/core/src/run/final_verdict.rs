@@ -28,7 +28,6 @@ use crate::panic_origin::is_harness_location;
 
 /// The cause of a failure that does not come from a checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Cause {
     /// The system under test panicked.
     SubjectPanic,
@@ -59,7 +58,6 @@ impl Cause {
     ];
 
     /// Returns the spelling of this cause in the `check` field of a result.
-    #[must_use]
     pub const fn check_name(self) -> &'static str {
         match self {
             Self::SubjectPanic => PANIC,
@@ -73,7 +71,6 @@ impl Cause {
     }
 
     /// Returns the verdict of a run that failed for this cause.
-    #[must_use]
     pub const fn verdict(self) -> Verdict {
         match self {
             Self::SubjectPanic | Self::HarnessPanic => Verdict::Panic,
@@ -84,14 +81,12 @@ impl Cause {
     }
 
     /// Parses the `check` field of a result. Returns `None` for the name of an ordinary check.
-    #[must_use]
     pub fn from_check_name(check: &str) -> Option<Self> {
         let mut all = Self::ALL.iter().copied();
         all.find(|cause| cause.check_name() == check)
     }
 
     /// Returns the cause that `record` names, if any.
-    #[must_use]
     pub fn of(record: &RunRecord) -> Option<Self> {
         record.check.as_deref().and_then(Self::from_check_name)
     }
@@ -104,7 +99,6 @@ impl Cause {
 
 /// Whether the failure that a scenario expects (`checks.fails`) occurred in a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ExpectedFailure {
     /// The scenario expects no failure, or the check that would report it is disabled.
     NotExpected,
@@ -116,7 +110,6 @@ pub enum ExpectedFailure {
 
 impl ExpectedFailure {
     /// Returns the value of the `expected` field of a result line.
-    #[must_use]
     pub const fn occurred(self) -> Option<bool> {
         match self {
             Self::NotExpected => None,
@@ -128,7 +121,6 @@ impl ExpectedFailure {
 
 /// Whether a run is executed a second time to check that it is deterministic.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Rerun {
     /// The run is executed once.
     Skip,
@@ -138,7 +130,6 @@ pub enum Rerun {
 
 /// The outcome of a run, with its final verdict.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FinalOutcome {
     /// The outcome. Its record holds the final verdict.
     pub outcome: RunOutcome,
@@ -189,7 +180,6 @@ pub fn decide(
 ///
 /// Returns `None` if the failure cannot be required: the named check is disabled, or it is
 /// `expectation` and black-box checking skips some of the script's expectations.
-#[must_use]
 pub fn required_failure<'a>(
     plan: &'a Plan,
     filter: &CheckFilter,

@@ -54,7 +54,6 @@ pub struct RunOutcome {
 
 impl RunOutcome {
     /// Creates an outcome without artifacts.
-    #[must_use]
     pub fn of(record: RunRecord) -> Self {
         Self {
             record,
@@ -232,10 +231,6 @@ impl<J: TestOracle> Run<J> {
     }
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    reason = "the value is used only for display and for rates"
-)]
 const fn seconds(at: Instant) -> f64 {
     at.0 as f64 / 1e9
 }

@@ -15,7 +15,6 @@ pub struct SteppedRun<'a> {
 
 impl<'a> SteppedRun<'a> {
     /// Starts the run of `spec`, without handling an event.
-    #[must_use]
     pub fn start(spec: &'a RunSpec) -> Self {
         let run = Run::start(spec, spec.checker());
         Self { spec, run }
@@ -44,7 +43,6 @@ impl<'a> SteppedRun<'a> {
     }
 
     /// Returns `None` if the engine cannot be copied.
-    #[must_use]
     pub fn copy(&self) -> Option<Self> {
         Some(Self {
             spec: self.spec,
@@ -58,14 +56,12 @@ impl<'a> SteppedRun<'a> {
     }
 
     /// Runs up to the heal. The record is a pass if nothing has failed by then.
-    #[must_use]
     pub fn finish_fault_phase(mut self) -> RunOutcome {
         while self.run.phase == Phase::Chaos && self.step() {}
         self.run.into_outcome(self.spec)
     }
 
     /// Runs to the end.
-    #[must_use]
     pub fn finish(mut self) -> RunRecord {
         while self.step() {}
         if self.run.failure.is_none() {

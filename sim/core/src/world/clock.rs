@@ -41,7 +41,6 @@ pub struct Clock {
 
 impl Clock {
     /// Creates the clocks that `plan` describes, at true time 0 and limited by `bounds`.
-    #[must_use]
     pub fn new(plan: plan::Clock, bounds: Clocks) -> Self {
         Self {
             rate: rate(plan.drift, bounds),
@@ -69,7 +68,6 @@ impl Clock {
     }
 
     /// Returns the readings of both clocks at the true time `at`.
-    #[must_use]
     pub fn now(&self, at: Instant) -> Now {
         let ticks = self.ticks(at);
         let wall = EPOCH
@@ -85,7 +83,6 @@ impl Clock {
 
     /// Returns the first true time at which the monotonic clock reads at least `mono`. The result is
     /// never before the last change of the rate.
-    #[must_use]
     pub(crate) fn true_time(&self, mono: u64) -> Instant {
         let missing = mono.saturating_add(self.booted).saturating_sub(self.ticks);
         let elapsed = if self.rate == MILLION {
@@ -101,7 +98,6 @@ impl Clock {
 
     /// Returns the true time, from `now` on, at which the monotonic clock reads at least `mono` if
     /// nothing changes its rate. A stopped clock never gets there.
-    #[must_use]
     pub fn reaches(&self, now: Instant, mono: u64) -> Instant {
         if self.now(now).mono >= mono {
             now

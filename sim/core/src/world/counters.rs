@@ -19,7 +19,6 @@ macro_rules! counted {
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
             /// Returns the name that results and scenarios use.
-            #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $text,)+
@@ -27,7 +26,6 @@ macro_rules! counted {
             }
 
             /// Returns the variant that has `name`.
-            #[must_use]
             pub fn named(name: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|variant| variant.name() == name)
             }
@@ -243,7 +241,6 @@ counted! {
 
 impl Milestone {
     /// Returns whether a run of `subject` can report this milestone at all.
-    #[must_use]
     pub fn can_show(self, subject: &dyn Subject) -> bool {
         match self {
             Self::LeaderChanged | Self::Elected | Self::TwoLeadersAlive => subject.has_leader(),
@@ -267,7 +264,6 @@ impl Milestone {
 
     /// Returns whether only instrumentation events show this milestone, so that its count depends
     /// on whether a run collects them.
-    #[must_use]
     pub const fn is_seen_in_facts(self) -> bool {
         matches!(
             self,

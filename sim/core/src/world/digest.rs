@@ -66,10 +66,6 @@ impl Digest {
 
 fn fold(left: u64, right: u64) -> u64 {
     let product = u128::from(left) * u128::from(right);
-    #[expect(
-        clippy::cast_possible_truncation,
-        reason = "splits the product into its two halves"
-    )]
     let (low, high) = (product as u64, (product >> 64) as u64);
     low ^ high
 }

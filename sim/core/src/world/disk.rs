@@ -137,7 +137,6 @@ impl Disk {
     /// Creates a disk on which `files` are durable. `capacity` is in bytes, and is capped at 1 TiB.
     ///
     /// Each file takes one sector for its name, plus all sectors up to its last written or reserved sector.
-    #[must_use]
     pub fn formatted(files: &[(FileName, Vec<u8>)], capacity: u64) -> Self {
         let mut disk = Self {
             files: Vec::with_capacity(files.len()),
@@ -202,7 +201,6 @@ impl Disk {
 
     /// Returns the bytes in use. The result can exceed the capacity, because creating a file may
     /// succeed without space, and a power loss can bring removed files back.
-    #[must_use]
     pub(crate) fn used_bytes(&self) -> u64 {
         let files = self.directory.visible.iter();
         files
@@ -755,21 +753,18 @@ impl Disk {
     }
 
     /// Estimates the memory used, in bytes. Takes time linear in the number of sectors.
-    #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         let blocks: usize = self.files.iter().flatten().map(|file| file.blocks()).sum();
         (blocks * (SECTOR + 32) + self.files.len() * 160 + self.in_flight.len() * 256) as u64
     }
 
     /// Returns a file's visible content, or `None` if the file is missing or unreadable.
-    #[must_use]
     pub fn peek(&self, name: FileName) -> Option<Vec<u8>> {
         let file = self.file(self.directory.visible.get(name)?);
         file.read(0, file.length()).map(|bytes| bytes.to_vec())
     }
 
     /// Whether a power loss could change the file's content or length.
-    #[must_use]
     pub(crate) fn is_unsynced(&self, name: FileName) -> bool {
         let file = self.directory.visible.get(name);
         file.is_some_and(|file| self.file(file).is_unsynced())
@@ -781,7 +776,6 @@ impl Disk {
     }
 
     /// Whether no operation is in flight.
-    #[must_use]
     pub const fn is_idle(&self) -> bool {
         self.in_flight.is_empty()
     }
@@ -792,7 +786,6 @@ impl Disk {
     }
 
     /// Returns the current name of the file of the latest successful fsync.
-    #[must_use]
     pub(crate) fn last_synced(&self) -> Option<FileName> {
         self.directory.name_of(self.last_synced_file?)
     }
@@ -804,7 +797,6 @@ impl Disk {
 
     /// Returns the durable names and contents: the state after a power loss that keeps no unsynced
     /// change.
-    #[must_use]
     pub fn durable_image(&self) -> BTreeMap<FileName, Vec<u8>> {
         self.directory
             .durable
@@ -814,7 +806,6 @@ impl Disk {
     }
 
     /// Returns the visible names and contents, omitting files with an unreadable sector.
-    #[must_use]
     pub fn visible_image(&self) -> BTreeMap<FileName, Vec<u8>> {
         let seen = |(name, _)| Some((name, self.peek(name)?));
         self.directory.visible.iter().filter_map(seen).collect()

@@ -81,7 +81,6 @@ impl<T> EventQueue<T> {
     }
 
     /// Returns the time of the earliest entry.
-    #[must_use]
     pub(crate) fn next_at(&self) -> Option<Instant> {
         self.soon.last().or(self.heap.first()).map(|key| time(*key))
     }
@@ -119,13 +118,11 @@ impl<T> EventQueue<T> {
     }
 
     /// Returns the number of entries.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.soon.len() + self.heap.len()
     }
 
     /// Returns whether the queue has no entries.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -108,7 +108,6 @@ pub(super) fn unexpected_outcome(client: Client, outcome: &Outcome) -> String {
 }
 
 /// Describes the outcomes that an `invoke` step permits.
-#[must_use]
 pub fn describe_permitted(outcomes: &[ExpectedOutcome]) -> String {
     let describe = |outcome: &ExpectedOutcome| match outcome {
         ExpectedOutcome::Ok => "ok".to_owned(),
@@ -121,7 +120,6 @@ pub fn describe_permitted(outcomes: &[ExpectedOutcome]) -> String {
 }
 
 /// Describes how an operation ended.
-#[must_use]
 pub fn describe_outcome(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Ok { result, .. } => match result {

@@ -94,7 +94,6 @@ impl ReplicaFaults {
 
 impl InjectedFaultLog {
     /// Creates an empty record. The engine must tolerate `tolerated_errors` I/O errors in each boot.
-    #[must_use]
     pub fn new(replicas: u8, tolerated_errors: u32) -> Self {
         Self {
             borne: tolerated_errors,
@@ -144,20 +143,17 @@ impl InjectedFaultLog {
     }
 
     /// Returns whether the state of any replica has diverged.
-    #[must_use]
     #[inline]
     pub const fn has_divergence(&self) -> bool {
         self.has_divergence
     }
 
     /// Returns whether a divergence has reached a replica at which it was not injected.
-    #[must_use]
     pub const fn has_spread_divergence(&self) -> bool {
         self.has_spread
     }
 
     /// Returns whether the state of the member in `node` has ever diverged.
-    #[must_use]
     pub fn has_diverged(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| record.has_diverged)
     }
@@ -177,7 +173,6 @@ impl InjectedFaultLog {
     }
 
     /// Returns whether a fault that destroys data has ever been aimed at the current disk of `node`.
-    #[must_use]
     pub fn is_victim(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| {
             record.is_targeted
@@ -197,46 +192,39 @@ impl InjectedFaultLog {
     }
 
     /// Returns whether `node` has corruption that is not known to be gone.
-    #[must_use]
     pub fn has_damage(&self, node: Node) -> bool {
         self.of(node)
             .is_some_and(|record| record.damaged.iter().any(|damaged| !damaged.mended))
     }
 
     /// Returns whether any disk was ever corrupted or lost.
-    #[must_use]
     pub fn was_damaged(&self) -> bool {
         self.nodes.iter().any(ReplicaFaults::was_damaged)
     }
 
     /// Returns whether the disk of `node` was ever corrupted or lost.
-    #[must_use]
     pub fn had_disk_fault(&self, node: Node) -> bool {
         self.of(node).is_some_and(ReplicaFaults::was_damaged)
     }
 
     /// Returns all corruption that was ever injected at `node`, oldest first.
-    #[must_use]
     pub fn damage(&self, node: Node) -> &[CorruptSector] {
         self.of(node).map_or(&[], |record| &record.damaged)
     }
 
     /// Returns whether a fault can have caused a halt of `node`: its disk is corrupt or lost, or has
     /// had more I/O errors in this boot than the engine must tolerate.
-    #[must_use]
     pub fn excuses_halt(&self, node: Node) -> bool {
         self.copy_lost(node) || self.io_kept_failing(node)
     }
 
     /// Returns whether a running `node` may report a file as corrupt: its disk is corrupt or lost,
     /// or a read has failed in this boot.
-    #[must_use]
     pub fn explains_damage(&self, node: Node) -> bool {
         self.copy_lost(node) || self.of(node).is_some_and(|record| record.unread > 0)
     }
 
     /// Returns whether more reads have failed in this boot than the engine must tolerate.
-    #[must_use]
     pub fn reads_kept_failing(&self, node: Node) -> bool {
         self.of(node)
             .is_some_and(|record| record.unread > self.borne)
@@ -244,7 +232,6 @@ impl InjectedFaultLog {
 
     /// Returns whether `node` may have lost synced data, or may find that its state differs from a
     /// quorum's. Only this excuses a halt that blames corruption.
-    #[must_use]
     pub fn copy_lost(&self, node: Node) -> bool {
         self.has_spread
             || self.of(node).is_some_and(|record| {
@@ -255,7 +242,6 @@ impl InjectedFaultLog {
     }
 
     /// Returns the guarantee that `quorum` must give when all other replicas are down.
-    #[must_use]
     pub fn required_availability(&self, quorum: &[Node]) -> RequiredAvailability {
         let guarantee = |node: &Node| {
             if self.damage(*node).iter().any(CorruptSector::misleads) {

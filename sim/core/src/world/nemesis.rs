@@ -137,7 +137,6 @@ impl Nemesis {
                     combined.late_writes = Some(LateWrites { fault, max_delay });
                 }
                 DiskImpairment::Stall => combined.stalled.push(files()),
-                other => unreachable!("the disk does not implement {other:?}"),
             }
         }
         combined

@@ -22,7 +22,6 @@ pub struct PingResult {
 }
 
 /// Runs the benchmark until `messages` messages have arrived.
-#[must_use]
 pub fn ping(seed: u64, messages: u64) -> PingResult {
     let plan = Arc::new(samples::ping(seed));
     let setup = Setup {

@@ -31,7 +31,6 @@ pub struct World<O: Observer> {
 /// Creating, running and copying.
 impl<O: Observer> World<O> {
     /// Creates a world at time 0, with formatted disks and no running process.
-    #[must_use]
     pub fn start(
         plan: Arc<Plan>,
         subject: &'static dyn Subject,
@@ -80,7 +79,6 @@ impl<O: Observer> World<O> {
 
     /// Returns an independent copy that continues identically, or `None` if the processes of the
     /// system under test cannot be copied.
-    #[must_use]
     pub fn fork(&self) -> Option<Self> {
         let fork = DynSimulation::fork(&self.sim)?;
         Some(Self::observing(fork, self.observer().clone()))
@@ -113,7 +111,6 @@ impl<O: Observer> World<O> {
 /// Configuration.
 impl<O: Observer> World<O> {
     /// Returns the system under test.
-    #[must_use]
     pub const fn subject(&self) -> &'static dyn Subject {
         self.sim.cluster.config.subject
     }
@@ -123,13 +120,11 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns the settings with which processes are created.
-    #[must_use]
     pub fn setup(&self) -> &Setup {
         &self.sim.cluster.config.setup
     }
 
     /// Returns the observer.
-    #[must_use]
     pub const fn observer(&self) -> &O {
         &self.sim.cluster.ctx.observer
     }
@@ -140,13 +135,11 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns whether the verdict is independent of instrumentation events.
-    #[must_use]
     pub const fn ignores_instrumentation(&self) -> bool {
         !self.sim.cluster.instrumentation.is_checked()
     }
 
     /// Describes each override of the plan whose message or disk operation has not occurred.
-    #[must_use]
     pub fn unmatched(&self) -> Vec<String> {
         self.sim.cluster.ctx.overrides.unmatched()
     }
@@ -155,49 +148,41 @@ impl<O: Observer> World<O> {
 /// The progress of the run, and its counters.
 impl<O: Observer> World<O> {
     /// Returns the true simulated time.
-    #[must_use]
     pub const fn now(&self) -> Instant {
         self.sim.cluster.ctx.now
     }
 
     /// Returns the time of the next scheduled event.
-    #[must_use]
     pub fn next_at(&self) -> Option<Instant> {
         self.sim.cluster.ctx.queue.next_at()
     }
 
     /// Returns whether the observer has ended the run or an expectation has failed.
-    #[must_use]
     pub const fn has_ended(&self) -> bool {
         self.sim.has_ended()
     }
 
     /// Returns whether every step of the script is complete, including background requests.
-    #[must_use]
     pub fn script_is_done(&self) -> bool {
         self.sim.script.is_done(&self.sim.cluster.config.plan)
     }
 
     /// Returns the initial voters, the changes that the operator has requested, and their outcome.
-    #[must_use]
     pub const fn membership(&self) -> &MembershipLog {
         &self.sim.cluster.membership.log
     }
 
     /// Returns the digest of the run so far.
-    #[must_use]
     pub const fn digest(&self) -> u64 {
         self.sim.cluster.ctx.digest.value()
     }
 
     /// Returns the number of scheduled events that were handled.
-    #[must_use]
     pub const fn events(&self) -> u64 {
         self.sim.cluster.ctx.counters.events
     }
 
     /// Returns the number of messages that replicas and clients have received.
-    #[must_use]
     pub const fn delivered(&self) -> u64 {
         self.sim.cluster.ctx.counters.delivered
     }
@@ -214,26 +199,22 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns how often faults had `effect`.
-    #[must_use]
     pub const fn effects(&self, effect: Effect) -> u64 {
         self.sim.cluster.ctx.counters.effects[effect as usize]
     }
 
     /// Returns how often `milestone` was reached.
-    #[must_use]
     pub const fn milestones(&self, milestone: Milestone) -> u64 {
         self.sim.cluster.ctx.counters.milestones[milestone as usize]
     }
 
     /// Returns how often the injected bug was reached, and how often it was triggered.
-    #[must_use]
     pub fn bug(&self) -> (u64, u64) {
         let counts = self.sim.cluster.machines.bug_counts();
         (counts.reached, counts.triggered)
     }
 
     /// Returns the bytes that count against the run's memory limit. The observer does not count.
-    #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         self.cluster().inspector().accounted_bytes()
     }
@@ -248,13 +229,11 @@ impl<O: Observer> World<O> {
 /// Clients.
 impl<O: Observer> World<O> {
     /// Returns the number of operations in the history.
-    #[must_use]
     pub const fn operations(&self) -> u64 {
         self.sim.cluster.clients.invoked
     }
 
     /// Returns the number of operations that were acknowledged.
-    #[must_use]
     pub const fn acknowledged(&self) -> u64 {
         self.sim.cluster.clients.acknowledged
     }
@@ -266,7 +245,6 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns how many check requests of this round succeeded, and how many ended without success.
-    #[must_use]
     pub fn answered(&self) -> (usize, usize) {
         let checks = &self.sim.client_checks;
         (checks.succeeded(), checks.unsuccessful())
@@ -276,14 +254,12 @@ impl<O: Observer> World<O> {
 /// The health of replicas and their disks.
 impl<O: Observer> World<O> {
     /// Returns whether all of `nodes` have finished their recovery and are not paused.
-    #[must_use]
     pub fn are_ready(&self, nodes: &[Node]) -> bool {
         self.sim.cluster.machines.are_serving(nodes)
     }
 
     /// Describes each of `nodes` that is not ready or has not applied all committed slots. Slots
     /// are compared only if checks use instrumentation events.
-    #[must_use]
     pub fn describe_lagging(&self, nodes: &[Node]) -> Vec<String> {
         self.cluster()
             .inspector()
@@ -294,7 +270,6 @@ impl<O: Observer> World<O> {
     ///
     /// An irreparable loss of data explains any halt. I/O errors in the same boot, beyond the number
     /// that the engine tolerates, explain a halt that does not blame corruption.
-    #[must_use]
     pub const fn unexplained_halt(&self) -> Option<&UnexplainedHalt> {
         self.sim.cluster.storage_checks.unexplained_halt.as_ref()
     }
@@ -304,14 +279,12 @@ impl<O: Observer> World<O> {
 impl<O: Observer> World<O> {
     /// Returns the minimal quorums that the system under test declares. If the membership can
     /// change, each includes a quorum of every configuration that still matters.
-    #[must_use]
     pub fn quorums(&self) -> Vec<Vec<Node>> {
         self.cluster().budget().audited_quorums()
     }
 
     /// Returns a fork in which all replicas have lost power and all unsynced data, and only `nodes`
     /// are about to boot.
-    #[must_use]
     pub fn fork_with_outage<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
         let checks = self.sim.client_checks.for_audit();
         let clients = checks.total_clients();
@@ -342,7 +315,6 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns a fork in which only `quorum` is running, or `None` if processes cannot be copied.
-    #[must_use]
     pub fn quorum_fork(&self, quorum: &[Node]) -> Option<Self> {
         let mut fork = self.fork()?;
         let circumstances = super::audit_state::outage::describe_survivors(quorum);

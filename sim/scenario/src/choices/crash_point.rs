@@ -54,7 +54,6 @@ impl CrashKind {
     ];
 
     /// Returns the name used in reproducers and reports.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Kill => "kill",

@@ -20,7 +20,6 @@ pub enum Override {
 
 impl Override {
     /// Returns whether both overrides have an identical target description.
-    #[must_use]
     pub(crate) fn has_same_target(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Message(one, _), Self::Message(other, _)) => one == other,
@@ -123,7 +122,6 @@ impl DiskOverride {
 
 impl DiskOpKind {
     /// Returns the name used in scenario files.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Read => "read",

@@ -60,7 +60,6 @@ const FIRST_DEMOTED_KEY: u64 = 1 << 32;
 impl PctScheduler {
     /// Returns the scheduler for this seed.
     #[inline]
-    #[must_use]
     pub fn new(seed: u64) -> Self {
         Self::from_source(SeededSource::new(seed))
     }

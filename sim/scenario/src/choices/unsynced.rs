@@ -52,13 +52,11 @@ const WORD_FLAG: u32 = 1 << 31;
 
 impl UnsyncedPart {
     /// Returns the aligned 8-byte word of a mapped file with this index.
-    #[must_use]
     pub const fn word(index: u32) -> Self {
         Self::Sector(WORD_FLAG | index)
     }
 
     /// Returns the index of the word, if this is one.
-    #[must_use]
     pub const fn as_word(self) -> Option<u32> {
         match self {
             Self::Sector(index) if index >= WORD_FLAG => Some(index - WORD_FLAG),
@@ -69,7 +67,6 @@ impl UnsyncedPart {
     /// Returns whether this part survives if `listed` is to survive. An in-flight operation becomes
     /// unsynced state when it completes, so listing the operation covers that state too.
     #[inline]
-    #[must_use]
     pub fn survives_with(self, listed: Self) -> bool {
         match (self, listed) {
             (Self::Sector(one), Self::Landing(other)) => one == other,

@@ -99,7 +99,6 @@ macro_rules! expectations {
 
         impl Expectation {
             /// Returns whether a client could observe the condition.
-            #[must_use]
             pub const fn is_client_visible(&self) -> bool {
                 match self {
                     $(Self::$variant(_) => expectations!(@is_visible $scope),)+
@@ -108,7 +107,6 @@ macro_rules! expectations {
             }
 
             /// Returns the condition's replica selector, if it has one.
-            #[must_use]
             pub fn selector(&self) -> Option<&ReplicaTarget> {
                 match self {
                     $(Self::$variant(value) => <$form>::selector(value),)+
@@ -117,7 +115,6 @@ macro_rules! expectations {
             }
 
             /// Describes the condition, as the object of "expected".
-            #[must_use]
             pub fn describe(&self) -> String {
                 match self {
                     $(Self::$variant(value) => {

@@ -252,7 +252,6 @@ const fn is_one_replica(role: &ReplicaTarget) -> bool {
 }
 
 /// Names the replicas or the role of `target`.
-#[must_use]
 pub fn describe_replicas(target: &ReplicaTarget) -> String {
     let role = match target {
         ReplicaTarget::Nodes(nodes) => return join(nodes.iter().map(Node::to_string)),
@@ -272,7 +271,6 @@ pub fn describe_replicas(target: &ReplicaTarget) -> String {
 }
 
 /// Quotes a value, or says that it is absent.
-#[must_use]
 pub fn describe_value(value: Option<&Text>) -> String {
     value.map_or_else(
         || "absent".to_owned(),

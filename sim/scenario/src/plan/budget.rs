@@ -33,7 +33,6 @@ impl Budget {
     ///
     /// With [`FaultBudget::None`] or a changing membership, every replica is a victim. Otherwise the
     /// victims are drawn first, from their own stream, and the core is drawn from the other replicas.
-    #[must_use]
     pub(crate) fn of(
         scenario: &Scenario,
         replicas: u8,

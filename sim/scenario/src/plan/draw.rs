@@ -30,13 +30,11 @@ use crate::units::Unit;
 use crate::value::{Choice, PerReplica};
 
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
-#[must_use]
 pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
     draw_with_nemesis_entries(scenario, seed, RandomFaults::Drawn).0
 }
 
 /// As [`draw`], without the faults of the nemesis and of conditions, which take most of the time.
-#[must_use]
 pub fn draw_without_random_faults(scenario: &Scenario, seed: u64) -> Plan {
     draw_with_nemesis_entries(scenario, seed, RandomFaults::Omitted).0
 }

@@ -27,7 +27,6 @@ pub enum EffectKey {
 /// One draw of an entry. The plan has no fault with this key if the draw was discarded, for example
 /// because the partition shape does not fit the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct EntryDraw {
     /// The key of the entry's effects.
     pub key: EffectKey,

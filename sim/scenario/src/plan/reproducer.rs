@@ -23,7 +23,6 @@ use crate::plan::{Plan, TimedFault};
 use crate::units::{Drift, Offset, Rate, Size};
 
 /// Returns the reproducer of a plan, with a generated `title` and `why`.
-#[must_use]
 pub fn to_toml(plan: &Plan, repro: &Repro) -> String {
     let title = format!(
         "{} with seed {}",
@@ -43,7 +42,6 @@ pub fn to_toml(plan: &Plan, repro: &Repro) -> String {
 }
 
 /// Returns the reproducer of a plan, with the given `title` and `why`.
-#[must_use]
 pub fn to_toml_titled(plan: &Plan, repro: &Repro, title: &str, why: &str) -> String {
     let mut out = String::with_capacity(4096);
     write(&mut out, plan, repro, [title, why]).expect("writing to a string cannot fail");
@@ -54,7 +52,6 @@ pub fn to_toml_titled(plan: &Plan, repro: &Repro, title: &str, why: &str) -> Str
 ///
 /// A reproducer stores it as `repro.plan`, so that a replay can detect an edited file. It ignores
 /// the file's `title`, `why`, comments and line numbers, and the recorded outcome.
-#[must_use]
 pub fn fingerprint(plan: &Plan, repro: &Repro) -> String {
     let bare = Repro {
         check: None,

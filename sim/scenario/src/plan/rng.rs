@@ -139,7 +139,6 @@ pub struct PlanRng {
 
 impl PlanRng {
     /// Returns the generator for this seed, with swarm testing off.
-    #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
@@ -168,7 +167,6 @@ impl PlanRng {
     }
 
     /// Returns whether swarm testing is on.
-    #[must_use]
     pub const fn is_swarm(&self) -> bool {
         self.swarm
     }

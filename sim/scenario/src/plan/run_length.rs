@@ -11,20 +11,17 @@ use super::RunLimits;
 use crate::check::EVENTS;
 
 /// Returns the length of a run as a multiple of the default event limit, at least 1.
-#[must_use]
 pub fn length(end: &RunLimits) -> u32 {
     let length = end.events / EVENTS.unsigned_abs();
     u32::try_from(length).unwrap_or(u32::MAX).max(1)
 }
 
 /// Returns the memory limit in bytes for a run of this length, given the limit of a standard run.
-#[must_use]
 pub const fn memory_limit(base: u64, length: u32) -> u64 {
     base.saturating_mul(1 + length as u64 / 10)
 }
 
 /// Returns the time limit for a run of this length, given the limit of a standard run.
-#[must_use]
 pub fn time_limit(base: Duration, length: u32) -> Duration {
     base.saturating_mul(length.max(1))
 }

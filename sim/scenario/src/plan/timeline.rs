@@ -17,7 +17,6 @@ use crate::plan::rng::{PlanKey, PlanRng};
 
 /// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
 /// or the cluster size rules out leaves a gap in the schedule.
-#[must_use]
 pub fn draw(
     nemesis: &Nemesis,
     targets: &Targets<'_>,

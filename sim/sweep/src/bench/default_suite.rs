@@ -188,7 +188,6 @@ fn sample<'a>(
     Ok(sample)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
 const fn float(count: u64) -> f64 {
     count as f64
 }

@@ -114,7 +114,6 @@ pub fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
 
 /// Returns the delivered messages per CPU second of the bare simulator, with five hosts that ping
 /// each other until `messages` have been delivered.
-#[must_use]
 pub(crate) fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
     let (pinged, seconds) = timed(|| ping_benchmark::ping(seed, messages));
     float(pinged.delivered) / seconds
@@ -152,7 +151,6 @@ pub enum IdleChecking {
 }
 
 /// Returns the simulated seconds per CPU second of five idle replicas with a 50 ms heartbeat.
-#[must_use]
 pub(crate) fn idle_speed(seed: u64, span: Span, watched: IdleChecking) -> f64 {
     let plan = idle_plan(seed);
     let end = time::Instant(0) + span;
@@ -270,7 +268,6 @@ fn subject() -> &'static dyn Subject {
     catalog::find(default_subject()).expect("the catalog has the default subject")
 }
 
-#[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
 const fn float(count: u64) -> f64 {
     count as f64
 }

@@ -32,7 +32,6 @@ pub enum FailureSource {
 
 impl FailureSource {
     /// Returns a noun phrase for the source.
-    #[must_use]
     pub const fn description(self) -> &'static str {
         match self {
             Self::Subject => "the system under test",
@@ -53,7 +52,6 @@ pub struct Blame {
 }
 
 /// Returns the likely source of the failure `record` of `spec`. Makes up to four further runs.
-#[must_use]
 pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     let check = record.check.as_deref().unwrap_or_default();
     let one = |who, why: &str| Blame {

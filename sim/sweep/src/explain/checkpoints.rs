@@ -39,7 +39,6 @@ pub struct RerunCheckpoint {
 
 impl RerunCheckpoint {
     /// Returns the percentage of re-runs that failed.
-    #[must_use]
     pub const fn percent(&self) -> u64 {
         match self.futures {
             0 => 0,
@@ -49,7 +48,6 @@ impl RerunCheckpoint {
 }
 
 /// Returns `plan` with new random decisions, keyed by `salt`, after `event` events.
-#[must_use]
 pub(crate) fn branched(plan: &Plan, event: u64, salt: u64) -> Plan {
     let mut plan = plan.clone();
     plan.branches.push(Branch { event, salt });
@@ -57,7 +55,6 @@ pub(crate) fn branched(plan: &Plan, event: u64, salt: u64) -> Plan {
 }
 
 /// Returns the first event at which `plan` can branch, which is after its existing branches.
-#[must_use]
 pub(crate) fn first_branch_point(plan: &Plan) -> u64 {
     plan.branches.last().map_or(0, |branch| branch.event + 1)
 }
@@ -152,7 +149,6 @@ const fn is_jump(pair: &[RerunCheckpoint]) -> bool {
 
 /// Returns up to `most` pairs of adjacent checkpoints between which the failure rate jumps, the
 /// largest jump first.
-#[must_use]
 pub fn jumps(moments: &[RerunCheckpoint], most: usize) -> Vec<(RerunCheckpoint, RerunCheckpoint)> {
     let mut leaps: Vec<(RerunCheckpoint, RerunCheckpoint)> = moments
         .windows(2)

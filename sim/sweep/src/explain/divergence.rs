@@ -30,7 +30,6 @@ pub struct Divergence {
 
 /// Returns the passing run that diverges latest. The candidates are the last passing re-run of
 /// `moments`, and the plans without one needed entry of `causes`.
-#[must_use]
 pub fn closest_passing_run(
     spec: &RunSpec,
     event_log: &EventLog,

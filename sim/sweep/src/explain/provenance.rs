@@ -9,7 +9,6 @@ use synod_check::trace::event_log::{Line, LogDepth};
 use synod_check::trace::packed_log::EventLog;
 
 /// Returns the highest slots, at most `most` and in ascending order, that hold operations on `key`.
-#[must_use]
 pub fn slots_of_key(event_log: &EventLog, key: &str, most: usize) -> Vec<u64> {
     let of_key = event_log
         .iter()
@@ -23,7 +22,6 @@ pub fn slots_of_key(event_log: &EventLog, key: &str, most: usize) -> Vec<u64> {
 }
 
 /// Returns the events that determined the value of `slot`, in time order.
-#[must_use]
 pub fn of_slot(log: &EventLog, slot: u64) -> Vec<Line> {
     let is_of_slot =
         |line: &Line| line.depth == LogDepth::Story && line.about.slots == Some((slot, slot));

@@ -18,13 +18,11 @@ pub struct OutputFile {
 
 impl OutputFile {
     /// Returns the file's path.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Returns whether a second write replaces the first, unlike with a pipe or `/dev/stdout`.
-    #[must_use]
     pub fn is_replaceable(&self) -> bool {
         fs::symlink_metadata(&self.path).map_or(true, |it| it.is_file())
     }

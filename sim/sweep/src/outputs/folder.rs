@@ -33,13 +33,11 @@ impl OutputFolder {
     }
 
     /// Returns the folder's path.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.0
     }
 
     /// Returns the subfolder `name`.
-    #[must_use]
     pub fn folder(&self, name: &str) -> Self {
         Self(self.0.join(name))
     }
@@ -57,13 +55,11 @@ impl OutputFolder {
     }
 
     /// Returns whether the folder lists any file as Synod's.
-    #[must_use]
     pub fn has_manifest(&self) -> bool {
         self.manifest().exists()
     }
 
     /// Returns whether Synod wrote the file `name`, and it is unchanged.
-    #[must_use]
     pub fn owns(&self, name: &str) -> bool {
         self.manifest().has(name)
     }

@@ -36,7 +36,6 @@ pub enum OutputError {
 
 impl OutputError {
     /// Returns whether the disk is at fault, and not the path that the user gave.
-    #[must_use]
     pub fn is_disk_fault(&self) -> bool {
         match self {
             Self::File(.., error) | Self::NestedFile(.., error) | Self::Folder(.., error) => {
@@ -48,7 +47,6 @@ impl OutputError {
 }
 
 /// Returns whether `error` reports a full disk or an exhausted quota.
-#[must_use]
 pub fn is_out_of_space(error: &io::Error) -> bool {
     use ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge)

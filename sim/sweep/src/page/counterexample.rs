@@ -9,7 +9,6 @@ use synod_reports::page::model::{Explanation, OperationOutcome};
 const ORDER_MAX: usize = 2_000;
 
 /// Converts the linearizability checker's counterexample.
-#[must_use]
 pub fn explanation(history: &RecordedHistory, why: &explanation::Explanation) -> Explanation {
     let left_out = why.linearized.len().saturating_sub(ORDER_MAX);
     Explanation {
@@ -22,7 +21,6 @@ pub fn explanation(history: &RecordedHistory, why: &explanation::Explanation) ->
 }
 
 /// Returns the name of an operation's key, or `None` if the history has a single register.
-#[must_use]
 pub fn key(history: &RecordedHistory, operation: &RecordedOperation) -> Option<String> {
     let key = history.keys[operation.key as usize];
     let bytes = history.values.get(key).map(|(_, bytes)| bytes)?;
@@ -30,7 +28,6 @@ pub fn key(history: &RecordedHistory, operation: &RecordedOperation) -> Option<S
 }
 
 /// Returns an operation's outcome. A compare-and-set that found another value is [`OperationOutcome::Ok`].
-#[must_use]
 pub const fn fate(operation: &RecordedOperation) -> OperationOutcome {
     match operation.outcome {
         Outcome::Ok(_) | Outcome::Saw(_) | Outcome::Mismatch => OperationOutcome::Ok,

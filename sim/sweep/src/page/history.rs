@@ -15,7 +15,6 @@ const LANES_MAX: usize = 400;
 const OPERATIONS_MAX: usize = 12_000;
 
 /// Builds the report of `history`. `why` is the counterexample if it is not linearizable.
-#[must_use]
 pub fn of_history(
     title: &str,
     verdict: &str,

@@ -11,7 +11,6 @@ use crate::job::JobReport;
 
 /// Renders the HTML report of a job, or returns `None` if the job did not keep its data. `command` is
 /// the command line that repeats the run.
-#[must_use]
 pub fn report_html(report: &JobReport, command: &str) -> Option<String> {
     let page = Page {
         reproduce: Some(command.to_owned()),

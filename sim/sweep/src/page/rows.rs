@@ -12,7 +12,6 @@ use synod_reports::aliases::{COUNTERS, MESSAGES};
 use synod_reports::page::model::{EventPosition, Message, ReportEvent, StateChange};
 
 /// Converts an event's stamp into the report's type.
-#[must_use]
 pub const fn at(stamp: Stamp) -> EventPosition {
     EventPosition {
         number: stamp.number,
@@ -63,7 +62,6 @@ pub struct RowCollector<'a> {
 
 impl<'a> RowCollector<'a> {
     /// Creates an empty collector whose replicas start in the states `portraits`.
-    #[must_use]
     pub fn new(lane_of: &'a dyn Fn(Endpoint) -> u16, portraits: ReplicaSummaries) -> Self {
         Self {
             lane_of,
@@ -160,7 +158,6 @@ impl<'a> RowCollector<'a> {
 }
 
 /// Converts a replica's whole state into a list of changes.
-#[must_use]
 pub fn state(aspects: [String; 7]) -> Vec<StateChange> {
     (0..).zip(aspects).collect()
 }

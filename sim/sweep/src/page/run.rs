@@ -115,13 +115,11 @@ fn named_event(seen: &SpacetimeRecorder, involved: &Involved) -> Option<EventPos
 }
 
 /// Parses the history that a run recorded. Returns `None` if it is malformed.
-#[must_use]
 pub fn parse_history(lines: &str) -> Option<RecordedHistory> {
     read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue).ok()
 }
 
 /// Returns the operations of `history` that contradict each other, if `failure` is about a history.
-#[must_use]
 pub fn counterexample_for(failure: &Involved, history: &RecordedHistory) -> Option<Explanation> {
     let named = key_in(failure, history).and_then(|key| explain_on(history, key, BUDGET));
     named.or_else(|| check_model(history, BuiltinModel::KeyValue, BUDGET).1)

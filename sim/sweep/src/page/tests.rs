@@ -178,10 +178,6 @@ fn a_window_keeps_the_deliveries_that_follow_it() {
 /// Applies the rules of Perfetto's JSON importer, which truncates microseconds to nanoseconds.
 #[test]
 fn perfetto_flows_connect_the_slices_of_their_messages() {
-    #[expect(
-        clippy::cast_possible_truncation,
-        reason = "the importer truncates too"
-    )]
     let nanos = |micros: &Value| (micros.as_f64().unwrap_or_default() * 1_000.0) as i64;
     let integer = |value: &Value| value.as_u64().expect("an integer");
     for (seed, latency) in (0..6).zip(["3ms", "1ns"].into_iter().cycle()) {

@@ -6,7 +6,6 @@ use synod_linearizability::history::values::ABSENT;
 
 /// Returns the conflicting operations. If the checker names none, these are the failing operation, the last
 /// write of its key that had succeeded when it began, and the last read between them with its source.
-#[must_use]
 pub fn witnesses(history: &RecordedHistory, why: &Explanation) -> Vec<u32> {
     let conflicting = why
         .contradiction

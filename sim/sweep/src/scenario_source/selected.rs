@@ -139,7 +139,6 @@ impl SelectedScenarios {
     }
 
     /// Returns the user's scenarios in the standard library that the default suite leaves out.
-    #[must_use]
     pub fn own_files_left_out(&self) -> Vec<String> {
         let Ok(library) = Library::standard(&names()) else {
             return Vec::new();
@@ -193,7 +192,6 @@ impl SelectedScenarios {
     }
 
     /// Returns the names, hashes and requirements of the scenarios.
-    #[must_use]
     pub fn selection(&self) -> Selection {
         let settings = &self.settings;
         let mut selection = Selection {
@@ -219,7 +217,6 @@ impl SelectedScenarios {
     }
 
     /// Returns the files of the scenarios, including the files that they extend.
-    #[must_use]
     pub fn input_files(&self) -> Vec<PathBuf> {
         let named = self.by_argument.iter().flatten();
         let mut files: BTreeSet<_> = named.map(|loaded| loaded.file.clone()).collect();
@@ -230,7 +227,6 @@ impl SelectedScenarios {
     }
 
     /// Returns the warnings of the scenarios, one line each, without duplicates.
-    #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let applies = |it: &Loaded| why_skipped(&self.settings, &it.scenario).is_none();
         // If no scenario of an argument applies, that is an error and not a warning.

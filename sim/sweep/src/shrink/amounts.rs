@@ -64,7 +64,6 @@ const FIXED_KEYS: [&str; 16] = [
 
 impl Amount {
     /// Returns all amounts of a file, those of the settings first.
-    #[must_use]
     pub fn all(brief: &ReproFile) -> Vec<Self> {
         let mut all = Vec::new();
         for (line, ((section, _), text)) in brief.settings.iter().enumerate() {
@@ -121,7 +120,6 @@ impl Amount {
     }
 
     /// Returns `brief` with this amount replaced by `value`.
-    #[must_use]
     pub fn set(&self, brief: &ReproFile, value: i64) -> ReproFile {
         let mut other = brief.clone();
         let line = if self.listed {
@@ -142,7 +140,6 @@ impl Amount {
     }
 
     /// Formats `value` with this amount's unit, without quotes.
-    #[must_use]
     pub fn format(&self, value: i64) -> String {
         match self.kind {
             AmountUnit::Time => show::<Time>(value),
@@ -155,7 +152,6 @@ impl Amount {
 
     /// Returns rounder values to try, the roundest first. For the duration or intensity of a fault,
     /// smaller values come before them.
-    #[must_use]
     pub fn rounder_values(&self) -> Vec<i64> {
         let value = self.value;
         let mut all = Vec::new();
@@ -184,7 +180,6 @@ impl Amount {
 
 impl Amount {
     /// Returns smaller values, in descending order.
-    #[must_use]
     pub fn smaller_values(&self) -> Vec<i64> {
         let value = self.value;
         self.distinct_rounded([
@@ -197,7 +192,6 @@ impl Amount {
     }
 
     /// Returns larger values, in ascending order.
-    #[must_use]
     pub fn larger_values(&self) -> Vec<i64> {
         // Grow a zero time from a millisecond instead of a nanosecond.
         let value = match (self.kind, self.value) {
@@ -216,7 +210,6 @@ impl Amount {
 
     /// Returns a round value in the middle of `low..=min(high, 4 * low)`. Returns `None` if the
     /// current value already has a margin of 2x on both sides, or there is no such value.
-    #[must_use]
     pub fn middle(&self, [low, high]: [i64; 2]) -> Option<i64> {
         let has_room = self.value / 2 >= low && high / 2 >= self.value;
         if low <= 0 || low == high || has_room {

@@ -16,7 +16,6 @@ use synod_scenario::plan::{Distribution, Expectation, Plan, Step, TimedFault, Ve
 
 /// Returns the number of entries that can be removed individually: faults, steps, routes, overrides,
 /// branches and crash points.
-#[must_use]
 pub fn entry_count(plan: &Plan) -> usize {
     let is_routed = |step: &&Step| matches!(step.verb, Verb::Invoke { route: Some(_), .. });
     plan.nemesis.len()
@@ -29,7 +28,6 @@ pub fn entry_count(plan: &Plan) -> usize {
 }
 
 /// Returns `plan` without the entries in `gone`, indexed in the order of [`entry_count`].
-#[must_use]
 pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
     let mut left = plan.clone();
     let mut place = 0;
@@ -52,7 +50,6 @@ pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
 }
 
 /// Returns a plan for each proper prefix of the script, the shortest first.
-#[must_use]
 pub(crate) fn shorter_scripts(plan: &Plan) -> Vec<Plan> {
     let shorter = |length| {
         let mut left = plan.clone();
@@ -64,7 +61,6 @@ pub(crate) fn shorter_scripts(plan: &Plan) -> Vec<Plan> {
 
 /// Moves each scripted fault that has a fixed time and duration to the nemesis, where it can be
 /// moved, removed or merged independently of the script.
-#[must_use]
 pub(crate) fn move_faults_to_nemesis(plan: &Plan) -> Plan {
     let mut left = plan.clone();
     left.script.retain(|step| {
@@ -94,7 +90,6 @@ pub(crate) fn move_faults_to_nemesis(plan: &Plan) -> Plan {
 /// Returns plans in which one more fault has no `hold`, which saves a line. Such a fault lasts
 /// until the heal or is instantaneous. Returns none if the script has other kinds of step, which
 /// the new step could delay.
-#[must_use]
 pub(crate) fn without_hold(plan: &Plan) -> Vec<Plan> {
     let begins = |step: &Step| match (&step.when, &step.verb) {
         (When::At(at), Verb::Inject { hold: None, .. }) => Some(*at),
@@ -124,7 +119,6 @@ pub(crate) fn without_hold(plan: &Plan) -> Vec<Plan> {
 }
 
 /// Returns `plan` with the default strategy, which makes random decisions.
-#[must_use]
 pub(crate) fn with_default_strategy(plan: &Plan) -> Plan {
     Plan {
         strategy: Strategy::default(),
@@ -134,7 +128,6 @@ pub(crate) fn with_default_strategy(plan: &Plan) -> Plan {
 
 /// Returns `plan` with its heal at `at` and the same time after the heal. Nemesis faults are cut
 /// off at `at`.
-#[must_use]
 pub(crate) fn healed_at(plan: &Plan, at: Instant) -> Plan {
     let mut left = plan.clone();
     left.nemesis.retain(|timed| timed.at < at);
@@ -158,7 +151,6 @@ const MIN_TIME_SAVED: Span = Span::from_millis(100);
 
 /// Returns plans in which the gap before one fault, or before the heal, is shorter. Everything
 /// after the gap moves earlier.
-#[must_use]
 pub(crate) fn shorter_gaps(plan: &Plan) -> Vec<Plan> {
     let mut all = Vec::new();
     let mut before = Instant(0);
@@ -185,7 +177,6 @@ pub(crate) fn shorter_gaps(plan: &Plan) -> Vec<Plan> {
 }
 
 /// Returns plans in which idle clients are removed, or one more client is idle.
-#[must_use]
 pub(crate) fn fewer_clients(plan: &Plan) -> Vec<Plan> {
     let workload = &plan.workload;
     let active = (0..workload.clients)
@@ -248,7 +239,6 @@ fn without_idle(plan: &Plan) -> Plan {
 }
 
 /// Returns plans with fewer operations, the fewest first.
-#[must_use]
 pub(crate) fn fewer_operations(plan: &Plan) -> Vec<Plan> {
     let all = plan.workload.operations;
     let parts = [
@@ -315,7 +305,6 @@ const CHANGES: [Change; 15] = [
 
 /// Returns plans with a simpler value for one setting. `is_written` returns whether the file
 /// contains a given section and key; other settings are left alone.
-#[must_use]
 pub(crate) fn simpler_settings(plan: &Plan, is_written: impl Fn(&str, &str) -> bool) -> Vec<Plan> {
     let written = CHANGES
         .iter()
@@ -344,7 +333,6 @@ const fn make_constant(of: &mut Distribution, ms: Option<u64>) {
 }
 
 /// Returns plans without two replicas and then without one, the highest-numbered first.
-#[must_use]
 pub(crate) fn fewer_replicas(plan: &Plan) -> Vec<Plan> {
     let all = plan.cluster.replicas;
     let mut fewer = Vec::new();
@@ -465,7 +453,6 @@ fn restrict_members(who: &mut Option<ReplicaTarget>, renumber: &Renumber<'_>) ->
 }
 
 /// Numbers the faults by their position in the file, so that the file can omit their numbers.
-#[must_use]
 pub(crate) fn numbered_by_position(plan: &Plan) -> Plan {
     let mut left = plan.clone();
     let places = || (1..).map(FaultNumber).skip(plan.setup.len());
@@ -485,7 +472,6 @@ pub(crate) fn numbered_by_position(plan: &Plan) -> Plan {
 }
 
 /// Returns plans in which one fault has fewer targets or less randomness.
-#[must_use]
 pub(crate) fn simpler_faults(plan: &Plan) -> Vec<Plan> {
     let mut all = Vec::new();
     for (place, fault) in plan.faults().enumerate() {

@@ -86,13 +86,11 @@ impl ReproFile {
     }
 
     /// Returns a copy without the settings that satisfy `gone`.
-    #[must_use]
     pub fn without(&self, gone: impl Fn(&SettingPath) -> bool) -> Self {
         self.with(|place| !gone(place))
     }
 
     /// Returns the range of each table in [`Self::lists`], including its trailing empty line.
-    #[must_use]
     pub fn blocks(&self) -> Vec<Range<usize>> {
         let starts = self
             .lists
@@ -111,7 +109,6 @@ impl ReproFile {
 
     /// Returns a copy in which one of the [`Self::blocks`] has no effect. A scripted step keeps its
     /// delay, so that later steps run at the same times.
-    #[must_use]
     pub fn with_block_disabled(&self, block: &Range<usize>) -> Self {
         let lines = &self.lists[block.clone()];
         let has = |key: &str| lines.iter().any(|line| line.starts_with(key));
@@ -127,7 +124,6 @@ impl ReproFile {
     }
 
     /// Returns a copy without one of the [`Self::blocks`].
-    #[must_use]
     pub fn without_block(&self, block: &Range<usize>) -> Self {
         let mut left = self.clone();
         left.lists.drain(block.clone());
@@ -135,7 +131,6 @@ impl ReproFile {
     }
 
     /// Returns all lines of the file, including section headers.
-    #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let mut lines = self.head.clone();
         let mut section = "";
@@ -154,20 +149,17 @@ impl ReproFile {
     }
 
     /// Returns the text of the file.
-    #[must_use]
     pub fn text(&self) -> String {
         self.lines().join("\n") + "\n"
     }
 
     /// Returns the number of non-empty lines of faults, steps and overrides.
-    #[must_use]
     pub fn entry_line_count(&self) -> usize {
         let has_text = |line: &&String| !line.is_empty();
         self.lists.iter().filter(has_text).count()
     }
 
     /// Returns the number of non-empty lines after the head.
-    #[must_use]
     pub fn length(&self) -> usize {
         let sections: BTreeSet<&str> = self
             .settings
@@ -180,7 +172,6 @@ impl ReproFile {
 
 impl ReproWriter {
     /// Creates a writer whose files have `repro` as their `[repro]` section.
-    #[must_use]
     pub fn new(repro: Repro) -> Self {
         Self {
             names: names(),
@@ -204,7 +195,6 @@ impl ReproWriter {
     }
 
     /// Returns `brief` with the given `title` and `why`, and the complete `[repro]` section.
-    #[must_use]
     pub fn titled(&self, brief: &ReproFile, plan: &Plan, title: &str, why: &str) -> ReproFile {
         let why = &match &self.purpose {
             Some(own) => format!("{why}\nIts scenario is \"{}\": {}", own.title, own.why),
@@ -216,14 +206,12 @@ impl ReproWriter {
     }
 
     /// Returns the message kinds that a file can name, which are none without a message reader.
-    #[must_use]
     pub fn message_kinds(&self) -> Vec<&'static str> {
         self.names
             .of(NameCategory::Message, self.repro.subject.as_deref())
     }
 
     /// Parses a file into its plan. Returns `None` if the file is invalid.
-    #[must_use]
     pub fn read(&self, text: &str) -> Option<Plan> {
         let scenario = parse("shrunk", text, &[], &self.names).ok()?;
         let seed = scenario
@@ -234,14 +222,12 @@ impl ReproWriter {
     }
 
     /// Writes `plan` and reads it back. Returns `None` if that changes the plan.
-    #[must_use]
     pub fn round_trip(&self, plan: &Plan) -> Option<Plan> {
         self.read(&to_toml(plan, &self.repro))
             .filter(|read| read == plan)
     }
 
     /// Returns the shortest file that parses to `plan`.
-    #[must_use]
     pub fn minimal_file(&self, plan: &Plan) -> ReproFile {
         let whole = ReproFile::of(&to_toml(plan, &self.repro));
         let same = |brief: &ReproFile| self.read(&brief.text()).as_ref() == Some(plan);

@@ -146,7 +146,6 @@ fn start_of_title(from: &Plan) -> String {
 }
 
 /// Returns whether `file` is a result of shrinking the run of `plan` that still has its generated title.
-#[must_use]
 pub fn is_shrunk_from(file: &str, plan: &Plan) -> bool {
     let file = file.parse::<toml::Table>().unwrap_or_default();
     let title = file.get("title").and_then(toml::Value::as_str);
@@ -414,11 +413,6 @@ impl ShrinkSearch<'_> {
 }
 
 /// Returns a time just after the last event of a run, in whole milliseconds.
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "virtual times are small and not negative"
-)]
 fn just_after(record: &RunRecord) -> Instant {
     Instant((record.virtual_seconds * 1000.0 + 1.0).ceil() as u64 * 1_000_000)
 }

@@ -56,7 +56,6 @@ pub struct SearchThreads(());
 
 impl SearchThreads {
     /// Returns `None` if the engine of `spec` is so fast that reuse gains nothing.
-    #[must_use]
     pub fn keep_for(spec: &RunSpec) -> Option<Self> {
         spec.subject.declared_platform().is_boot_costly.then(|| {
             idle().get_or_insert_default();

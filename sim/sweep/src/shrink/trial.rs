@@ -23,7 +23,6 @@ impl Trial {
 /// Returns what shrinking must preserve of a run, or `None` if the run did not fail.
 ///
 /// The check alone is too weak: an audit that finds a stale read could shrink to one that finds a broken promise.
-#[must_use]
 pub fn target_failure(record: &RunRecord, trace: &TypedTrace) -> Option<TargetFailure> {
     let class = record.verdict;
     let check = record.check.clone().filter(|_| class.is_failure())?;

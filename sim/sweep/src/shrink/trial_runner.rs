@@ -163,7 +163,6 @@ enum Tried {
 
 impl TrialRunner<'_> {
     /// Returns whether the budget is spent or a stop was requested.
-    #[must_use]
     pub fn should_stop(&self) -> bool {
         self.spent.events >= self.budget || (self.halt)()
     }
@@ -192,7 +191,6 @@ impl TrialRunner<'_> {
 
     /// Describes the replicas that stay faulty after the heal. Returns `None` if there are none, or
     /// the run ended before the heal.
-    #[must_use]
     pub(crate) fn unhealed_replicas(&self, plan: &Plan, record: &RunRecord) -> Option<String> {
         let spec = RunSpec {
             plan: plan.clone(),

@@ -23,7 +23,6 @@ pub fn figures(times: u64, commands: u64) -> Vec<Measurement> {
         eprintln!("the engine alone, {} of {times}", time + 1);
         for ((run, workload), samples) in runs.iter().zip(&mut samples) {
             let (counts, seconds) = timed(|| run(workload));
-            #[expect(clippy::cast_precision_loss, reason = "the count is far below 2^53")]
             samples.push(counts.commands as f64 / seconds);
         }
     }
@@ -38,7 +37,6 @@ pub fn figures(times: u64, commands: u64) -> Vec<Measurement> {
 pub fn boot(times: u64, commands: u64) -> Measurement {
     eprintln!("recovery from a log of {commands} commands");
     let mut log = bytes::Log::of(commands);
-    #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
     let gigabytes = log.bytes() as f64 / 1e9;
     let samples = (0..times).map(|_| timed(|| log.boot()).1 / gigabytes);
     Measurement::new(BOOT, "CPU seconds per GB", &samples.collect::<Vec<_>>())

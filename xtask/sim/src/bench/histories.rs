@@ -180,7 +180,6 @@ impl Input {
         let of = |value: &dyn Fn(&Cost) -> Option<f64>| {
             costs.iter().filter_map(value).collect::<Vec<_>>()
         };
-        #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
         let memory = of(&|cost| cost.bytes.map(|bytes| bytes as f64));
         let mut figures = vec![Measurement::new(
             self.name(),

@@ -36,7 +36,6 @@ pub struct CrashFailure {
 
 impl CrashFailure {
     /// Returns the fingerprint of the failure.
-    #[must_use]
     pub fn fingerprint(&self) -> String {
         self.record.fingerprint().to_owned()
     }

@@ -36,7 +36,6 @@ pub enum FencingFault {
 impl FencingFault {
     /// Describes the fault as a verb phrase whose subject is the acceptor. Failure messages embed
     /// the phrase, so it must not contain `(` or `:`.
-    #[must_use]
     pub const fn description(self) -> &'static str {
         match self {
             Self::Time => "continued with the other replicas",
@@ -106,7 +105,6 @@ pub struct FencingSample {
 
 impl FencingSample {
     /// Describes the message, as in `r1 promised r2`.
-    #[must_use]
     pub fn description(&self) -> String {
         let verb = match self.word {
             FencingMessage::Promise => "promised",
@@ -116,7 +114,6 @@ impl FencingSample {
     }
 
     /// Describes the message and `fault`, for the event log and failure messages.
-    #[must_use]
     pub fn fork_description(&self, fault: FencingFault) -> String {
         format!("{} and {}", self.description(), fault.description())
     }

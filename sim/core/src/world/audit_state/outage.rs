@@ -34,14 +34,12 @@ pub(crate) fn plan(plan: &Plan) -> Plan {
 }
 
 /// Returns the names of `nodes`, separated by commas.
-#[must_use]
 pub fn format_nodes(nodes: &[Node]) -> String {
     let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     names.join(", ")
 }
 
 /// Describes a fork in which only `quorum` is running, for the event log and failure messages.
-#[must_use]
 pub fn describe_survivors(quorum: &[Node]) -> String {
     format!("the only running replicas are {}", format_nodes(quorum))
 }

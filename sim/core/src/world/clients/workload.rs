@@ -32,7 +32,6 @@ pub struct Keys {
 
 /// A random operation that has no value yet.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct OperationTemplate {
     /// The index into [`Keys::names`].
     pub key: usize,

@@ -161,7 +161,6 @@ impl Disk {
 
     /// Returns the sorted ids of the corruptions that persist. A corruption ends when its sector is
     /// fully overwritten and synced, or its file is durably removed.
-    #[must_use]
     pub fn corruptions(&self) -> Vec<CorruptionId> {
         if self.flaws == 0 {
             return Vec::new();

@@ -225,7 +225,6 @@ impl Disk {
     }
 
     /// Returns the in-flight changes. A kill may apply any subset of them.
-    #[must_use]
     pub fn in_flight_changes(&self) -> Vec<UnsyncedItem> {
         let names = self.names();
         let mut found = Vec::new();
@@ -256,7 +255,6 @@ impl Disk {
     }
 
     /// Returns the parts of an in-flight operation that may take effect even if it fails.
-    #[must_use]
     pub fn parts_applicable_on_failure(&self, ticket: Ticket) -> Vec<UnsyncedItem> {
         let mut open = self.in_flight.iter();
         let Some(operation) = open.find(|operation| operation.ticket == ticket) else {
@@ -302,7 +300,6 @@ impl Disk {
     }
 
     /// Returns all in-flight and unsynced changes. A power loss may keep any subset of them.
-    #[must_use]
     pub fn unsynced_changes(&self) -> Vec<UnsyncedItem> {
         let names = self.names();
         let mut found = self.in_flight_changes();

@@ -68,7 +68,6 @@ pub struct DurableChanges {
 impl DurableChanges {
     /// Returns the index and content of each sector that became durable, sorted by index. Sectors
     /// that were only added or removed by a length change are omitted.
-    #[must_use]
     pub fn sectors(&self) -> SmallVec<[(u32, &[u8]); 8]> {
         self.cover
             .sectors
@@ -78,7 +77,6 @@ impl DurableChanges {
     }
 
     /// Returns the file's new durable length, if the length changed.
-    #[must_use]
     pub fn length(&self) -> Option<u64> {
         self.cover.length.map(|(length, _)| length)
     }

@@ -65,38 +65,32 @@ impl MembershipLog {
     }
 
     /// Returns the initial voters, in ascending order.
-    #[must_use]
     pub fn founders(&self) -> &[Node] {
         &self.founders
     }
 
     /// Returns every distinct change that the operator has sent, oldest first.
-    #[must_use]
     pub fn requests(&self) -> &[MembershipChange] {
         &self.requests
     }
 
     /// Returns the configuration of each epoch so far, starting with the founders.
-    #[must_use]
     pub fn configurations(&self) -> &[Configuration] {
         &self.configurations
     }
 
     /// Returns the newest configuration that any replica has reported.
-    #[must_use]
     pub fn latest(&self) -> &Configuration {
         &self.configurations[self.configurations.len() - 1]
     }
 
     /// Returns the newest configuration that the engine has reported as complete. The members of
     /// earlier configurations are no longer needed.
-    #[must_use]
     pub fn complete(&self) -> &Configuration {
         &self.configurations[self.complete]
     }
 
     /// Returns whether the latest configuration is complete.
-    #[must_use]
     pub const fn is_complete(&self) -> bool {
         self.complete + 1 == self.configurations.len()
     }
@@ -115,19 +109,16 @@ impl MembershipLog {
     }
 
     /// Returns whether the disk of `member` is still in its machine. It may be corrupt.
-    #[must_use]
     pub fn holds(&self, member: Member) -> bool {
         self.disk(member.node) == DiskIdentity::Of(member)
     }
 
     /// Returns whether `member` belongs to an earlier configuration, but not to the latest.
-    #[must_use]
     pub fn is_removed(&self, member: Member) -> bool {
         !self.latest().contains(member) && self.configurations.iter().any(|it| it.contains(member))
     }
 
     /// Returns whether `member` belongs to the complete configuration or to a later one.
-    #[must_use]
     pub fn is_needed(&self, member: Member) -> bool {
         self.needed().iter().any(|it| it.contains(member))
     }
@@ -138,7 +129,6 @@ impl MembershipLog {
     }
 
     /// Returns whether the operator has powered off `node` after its removal.
-    #[must_use]
     pub(crate) const fn is_shut_down(&self, node: Node) -> bool {
         self.shut_down & 1 << node.0 != 0
     }

@@ -170,7 +170,6 @@ impl Running {
 
 /// Returns whether `subject` exposes the state that `verb` waits for. True for a step that waits
 /// for no such state.
-#[must_use]
 pub fn is_observable(verb: &Verb, subject: &dyn Subject) -> bool {
     let Verb::Expect { what, .. } = verb else {
         return true;
