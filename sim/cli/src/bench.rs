@@ -52,17 +52,16 @@ pub struct BenchArgs {
 }
 
 /// Runs `synod bench` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
+pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     if !crate::exec::arguments(invocation).is_empty() {
         let message = "`bench` copies runs, so it cannot measure child processes: remove --exec or \
                        --server, or unset SYNOD_EXEC or SYNOD_SERVER. `sweep` reports the speed of any engine";
-        return fail(exit::USAGE, message);
+        return Err(CommandError::usage(message));
     }
     if cfg!(debug_assertions) {
         warn("this is a debug build, so the figures are not representative; use --release");
     }
-    match figures(arguments, global) {
-        Ok(found) => {
+    let found = figures(arguments, global)?;
             match arguments.format {
                 Format::Human => print(&measurement::text(&found)),
                 Format::Json => print(&json_document(&found, Format::Json)),
@@ -70,10 +69,7 @@ pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &Globa
                     .iter()
                     .for_each(|figure| print(&json_document(figure, Format::Jsonl))),
             }
-            exit::PASSED
-        }
-        Err(error) => error.report(),
-    }
+            Ok(exit::PASSED)
 }
 
 fn figures(

@@ -44,11 +44,9 @@ enum Action {
 }
 
 /// Runs `synod bugs` and returns the exit status.
-pub fn run(arguments: &BugsArgs) -> u8 {
+pub fn run(arguments: &BugsArgs) -> Result<u8, CommandError> {
     let subject = arguments.subject.as_deref().unwrap_or(default_subject());
-    if let Err(error) = find_subject(Some(subject)) {
-        return CommandError::from(error).report();
-    }
+    find_subject(Some(subject))?;
     let cards = bugs(subject);
     let format = arguments.format;
     match &arguments.action {
@@ -79,7 +77,7 @@ pub fn run(arguments: &BugsArgs) -> u8 {
             ));
         }
         Action::Show { name } => match cards.iter().find(|card| card.name == *name) {
-            None => return fail(exit::USAGE, &unknown_bug_message(subject, name)),
+            None => return Err(CommandError::usage(unknown_bug_message(subject, name))),
             Some(card) if format != Format::Human => print(&json_document(card, format)),
             Some(card) => print(&format!(
                 "{}\n  {}\n  component   {}\n  class       {}\n  difficulty  {}\n  source      \
@@ -95,5 +93,5 @@ pub fn run(arguments: &BugsArgs) -> u8 {
             )),
         },
     }
-    exit::PASSED
+    Ok(exit::PASSED)
 }

@@ -29,6 +29,7 @@ use self::answers::{Answer, Body};
 use self::vacuity::Evidence;
 use synod_sweep::outputs::{OutputFile, OutputGuard};
 
+use crate::terminal::CommandError;
 use crate::history_source::LoadError;
 use crate::{exit, history_source, terminal, units};
 
@@ -221,24 +222,18 @@ fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
 ///
 /// The status is 0 for a linearizable history, 1 for a violation, 2 for unreadable input, 3 if the
 /// budget ran out, 4 if nothing was checked, and 70 if the HTML file cannot be written.
-pub fn run(args: &CheckHistoryArgs) -> u8 {
+pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
     let options = read_options(args);
     if args.model == ModelArg::TotalQueue {
-        return total_queue::run(args, options);
+        return Ok(total_queue::run(args, options));
     }
     if args.picture.is_some() && args.files.len() > 1 {
-        return terminal::fail(
-            exit::USAGE,
-            "`--picture` (`--html`) draws one history, so pass only one file",
-        );
+        return Err(CommandError::usage("`--picture` (`--html`) draws one history, so pass only one file"));
     }
-    let picture = match check_picture(args) {
-        Ok(picture) => picture,
-        Err(error) => return error.report(),
-    };
-    answers::report(&args.files, args.format, |file| {
+    let picture = check_picture(args)?;
+    Ok(answers::report(&args.files, args.format, |file| {
         check(args, file, options.clone(), picture.as_ref())
-    })
+    }))
 }
 
 fn check(
@@ -304,7 +299,7 @@ fn check(
     };
     let written = picture.map_or(Ok(()), |picture| {
         let page = of_history(&file.display().to_string(), verdict, history, why.as_ref());
-        let unwritten = terminal::CommandError::unwritten(picture.path());
+        let unwritten = CommandError::unwritten(picture.path());
         picture.write(html(&page)).map_err(unwritten)
     });
     let status = written.map_or_else(|error| error.report(), |()| status);
@@ -331,7 +326,7 @@ fn requested_conventions(args: &CheckHistoryArgs) -> ConventionOverrides {
 }
 
 /// Refuses a `--picture` that cannot be written or is the history itself.
-fn check_picture(args: &CheckHistoryArgs) -> Result<Option<OutputFile>, terminal::CommandError> {
+fn check_picture(args: &CheckHistoryArgs) -> Result<Option<OutputFile>, CommandError> {
     let is_stdin = args.files[0].as_os_str() == "-";
     let history = if is_stdin {
         "/dev/stdin".into()

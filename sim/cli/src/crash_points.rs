@@ -113,7 +113,7 @@ pub(crate) fn run(
     invocation: &Invocation,
     arguments: &CrashPointsArgs,
     global: &GlobalOptions,
-) -> u8 {
+) -> Result<u8, CommandError> {
     let scenario = match &*arguments.scenario {
         DEFAULT_SCENARIO if invocation.platform().uses_server_suite => {
             synod_scenario::SERVER_CRASH_POINTS
@@ -124,13 +124,10 @@ pub(crate) fn run(
     if settings.strategy.is_some() {
         let message = "--strategy has no effect here, because crash points are enumerated and not \
                        drawn at random: remove it, or unset SYNOD_STRATEGY";
-        return fail(exit::USAGE, message);
+        return Err(CommandError::usage(message));
     }
-    let checked = |planned| check_output(invocation, &settings, &arguments.out).map(|()| planned);
-    let (source, spec) = match planned(invocation, &settings, arguments).and_then(checked) {
-        Ok(planned) => planned,
-        Err(error) => return error.report(),
-    };
+let (source, spec) = planned(invocation, &settings, arguments)?;
+check_output(invocation, &settings, &arguments.out)?;
 
     let bounds = CrashSearchLimits {
         forks: arguments.limit,
@@ -152,22 +149,19 @@ pub(crate) fn run(
         }
     }
     for found in &survey.found {
-        match write_reproducer(source.as_ref(), &spec, found, arguments) {
-            Ok(line) => print_stderr(&line),
-            Err(error) => return error.report(),
-        }
+        print_stderr(&write_reproducer(source.as_ref(), &spec, found, arguments)?);
     }
     if let Some(crash_point) = survey.nondeterministic.first() {
         let message = format!(
             "nondeterminism: the fork with a crash at {crash_point} ended differently when it was \
              replayed from the start"
         );
-        return fail(exit::NONDETERMINISTIC, &message);
+        return Ok(fail(exit::NONDETERMINISTIC, &message));
     }
     let vacuous = spec
         .check_filter
         .vacuous(|name| survey.compared.contains(name));
-    if !survey.found.is_empty() {
+    Ok(if !survey.found.is_empty() {
         exit::FAILED
     } else if survey.forks == 0 {
         fail(exit::VACUOUS, "no crash was injected")
@@ -185,7 +179,7 @@ pub(crate) fn run(
         fail(exit::INCONCLUSIVE, "some forks were inconclusive")
     } else {
         exit::PASSED
-    }
+    })
 }
 
 /// Checks that `out` is writable, and that its existing reproducers may be overwritten.

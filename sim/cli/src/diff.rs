@@ -111,19 +111,16 @@ impl Side {
 }
 
 /// Runs `synod diff` and returns the exit status.
-pub fn run(arguments: &DiffArgs, global: &GlobalOptions) -> u8 {
+pub fn run(arguments: &DiffArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let halt = terminal::interrupt_flag();
-    let tally = match compare(arguments, global) {
-        Ok(tally) => tally,
-        Err(failed) => return failed.report(),
-    };
+    let tally = compare(arguments, global)?;
     if halt.load(Ordering::Relaxed) {
-        return exit::INTERRUPTED;
+        return Ok(exit::INTERRUPTED);
     }
     let names = [&arguments.a[..], &arguments.b[..]];
     let difference = tally.finish(names);
     if difference.runs == 0 {
-        return fail(exit::VACUOUS, "the two sides have no run in common");
+        return Ok(fail(exit::VACUOUS, "the two sides have no run in common"));
     }
     let mut statuses = vec![match difference.parted {
         0 => exit::PASSED,
@@ -141,7 +138,7 @@ pub fn run(arguments: &DiffArgs, global: &GlobalOptions) -> u8 {
         }
         format @ (Format::Json | Format::Jsonl) => print(&json_document(&difference, format)),
     }
-    exit::worst(&statuses)
+    Ok(exit::worst(&statuses))
 }
 
 /// Reads or executes the runs of both sides, and pairs them.
@@ -407,11 +404,6 @@ mod tests {
             "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q diff synod synod --in-process --seeds 0..1";
-        let cli =
-            Cli::try_parse_from(words.split(' ').chain([repro])).expect("the arguments are valid");
-        let Command::Diff(arguments) = cli.command else {
-            panic!("{:?}", cli.command)
-        };
-        assert_eq!(run(&arguments, &cli.global), exit::USAGE);
+        assert_eq!(crate::status(words.split(' ').chain([repro])), exit::USAGE);
     }
 }

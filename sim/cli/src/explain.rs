@@ -95,16 +95,13 @@ struct Explanation {
 }
 
 /// Runs the command.
-pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
+pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let FailingRun {
         spec, goal, origin, ..
-    } = match arguments
+    } = arguments
         .which
         .failing_run(invocation, &arguments.run, "explain")
-    {
-        Ok(failing) => failing,
-        Err(status) => return status,
-    };
+   ?;
     let interrupted = terminal::interrupt_flag();
     let halt = || interrupted.load(Ordering::Relaxed);
     let budget = event_budget(arguments.budget, USUAL_BUDGET, spec.subject);
@@ -122,10 +119,7 @@ pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &Glo
         bar.set_message(stage.to_owned());
     });
     bar.finish_and_clear();
-    let explanation = match explanation {
-        Ok(explanation) => explanation,
-        Err(error) => return error.report(),
-    };
+    let explanation = explanation?;
     match arguments.format {
         Format::Human => print(&text::render(&explanation)),
         format @ (Format::Json | Format::Jsonl) => {
@@ -137,11 +131,11 @@ pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &Glo
         own_command(),
         arguments.which.to_arguments(&arguments.run)
     ));
-    if halt() {
+    Ok(if halt() {
         exit::INTERRUPTED
     } else {
         exit::PASSED
-    }
+    })
 }
 
 /// Runs the experiments. Calls `on_stage` with the name of each and the number of runs so far.
@@ -276,13 +270,7 @@ mod tests {
     use super::*;
     use crate::{Cli, Command};
 
-    fn status(words: &[&str]) -> u8 {
-        let cli = Cli::try_parse_from(words).expect("the arguments are valid");
-        match cli.command {
-            Command::Explain(arguments) => run(&Invocation::of_catalog(), &arguments, &cli.global),
-            other => panic!("{other:?}"),
-        }
-    }
+    use crate::status;
 
     #[test]
     fn passing_or_missing_run_is_not_explained() {

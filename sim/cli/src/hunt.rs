@@ -149,11 +149,7 @@ struct JsonRow {
 }
 
 /// Runs `synod hunt` and returns the exit status.
-pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
-    try_run(arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let subject = arguments.subject.as_deref().unwrap_or(default_subject());
     let cards = select(arguments, subject)?;
     let range = Seeds {
@@ -178,7 +174,7 @@ fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
         selection.into_scenario_names()?
     };
     let known = arguments.known.as_deref().map(known_failures::read);
-    let (known, expired) = known.transpose()?.unwrap_or_default();
+    let (known, expired) = known.transpose().map_err(CommandError::usage)?.unwrap_or_default();
     for warning in expired {
         warn(&warning);
     }
@@ -361,11 +357,6 @@ mod tests {
             "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q hunt accept-below-promise --in-process --runs 1 --up-to 0 --scenario";
-        let cli =
-            Cli::try_parse_from(words.split(' ').chain([repro])).expect("the arguments are valid");
-        let Command::Hunt(arguments) = cli.command else {
-            panic!("{:?}", cli.command)
-        };
-        assert_eq!(run(&arguments, &cli.global), exit::USAGE);
+        assert_eq!(crate::status(words.split(' ').chain([repro])), exit::USAGE);
     }
 }

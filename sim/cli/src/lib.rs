@@ -13,7 +13,7 @@
 //! # Layout
 //!
 //! Each subcommand has a module with its `clap` arguments and a `run` function that returns the
-//! exit status. The doc comments of the arguments are the text of `--help`. The work itself is done
+//! exit status or an error. The doc comments of the arguments are the text of `--help`. The work itself is done
 //! by `synod-sweep` and `synod-core`, and most reports are rendered by `synod-reports`.
 //!
 //! | Purpose | Modules |
@@ -254,38 +254,51 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let invocation = Invocation::of_catalog();
     terminal::install_command(&invocation, is_harness);
     exec::warn_if_unused(&invocation, &cli.command, &matches);
-    let status = match cli.command {
-        Command::Sweep(arguments) => sweep::run(&invocation, &arguments, &cli.global),
-        Command::Replay(arguments) => replay::run(&invocation, &arguments, &cli.global),
-        Command::Shrink(arguments) => shrink::run(&invocation, &arguments, &cli.global),
-        Command::Explain(arguments) => explain::run(&invocation, &arguments, &cli.global),
-        Command::Trace(arguments) => trace::run(&invocation, &arguments, &cli.global),
-        Command::CheckHistory(arguments) => check_history::run(&arguments),
-        Command::Scenario(command) => scenario::run(&invocation, command, &cli.global),
-        Command::Bugs(arguments) => bugs::run(&arguments),
-        Command::Hunt(arguments) => hunt::run(&arguments, &cli.global),
-        Command::CrashPoints(arguments) => crash_points::run(&invocation, &arguments, &cli.global),
-        Command::Merge(arguments) => merge::run(&invocation, &arguments, &cli.global),
-        Command::Diff(arguments) => diff::run(&arguments, &cli.global),
-        Command::Triage(arguments) => triage::run(&invocation, &arguments),
-        Command::NewHarness(arguments) => new_harness::run(&arguments),
-        Command::Schema(arguments) => schema::run(&arguments),
-        Command::Bench(arguments) => bench::run(&invocation, &arguments, &cli.global),
-        Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut definition(), "synod", &mut script);
-            terminal::print(&String::from_utf8_lossy(&script));
-            exit::PASSED
-        }
-        Command::Man => man(),
-        Command::Worker { weights } => synod_sweep::worker::work(&weights),
-        Command::Run(_) => unreachable!("`run` tests no engine, and has returned"),
-    };
+    let status = execute(&invocation, cli.command, &cli.global);
     interrupt::forbid_exit();
     if let Some(runner) = invocation.runner() {
         runner.stop_idle_processes();
     }
     terminal::final_status(server_file::final_status(&invocation, status))
+}
+
+/// Runs a subcommand, prints the error that ends it, and returns its exit status.
+fn execute(invocation: &Invocation, command: Command, global: &GlobalOptions) -> u8 {
+    let result = match command {
+        Command::Sweep(arguments) => sweep::run(invocation, &arguments, global),
+        Command::Replay(arguments) => replay::run(invocation, &arguments, global),
+        Command::Shrink(arguments) => shrink::run(invocation, &arguments, global),
+        Command::Explain(arguments) => explain::run(invocation, &arguments, global),
+        Command::Trace(arguments) => trace::run(invocation, &arguments, global),
+        Command::CheckHistory(arguments) => check_history::run(&arguments),
+        Command::Scenario(command) => scenario::run(invocation, command, global),
+        Command::Bugs(arguments) => bugs::run(&arguments),
+        Command::Hunt(arguments) => hunt::run(&arguments, global),
+        Command::CrashPoints(arguments) => crash_points::run(invocation, &arguments, global),
+        Command::Merge(arguments) => merge::run(invocation, &arguments, global),
+        Command::Diff(arguments) => diff::run(&arguments, global),
+        Command::Triage(arguments) => triage::run(invocation, &arguments),
+        Command::NewHarness(arguments) => new_harness::run(&arguments),
+        Command::Schema(arguments) => schema::run(&arguments),
+        Command::Bench(arguments) => bench::run(invocation, &arguments, global),
+        Command::Completions { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut definition(), "synod", &mut script);
+            terminal::print(&String::from_utf8_lossy(&script));
+            Ok(exit::PASSED)
+        }
+        Command::Man => Ok(man()),
+        Command::Worker { weights } => Ok(synod_sweep::worker::work(&weights)),
+        Command::Run(_) => unreachable!("`run` tests no engine, and has returned"),
+    };
+result.unwrap_or_else(|error| error.report())
+}
+
+/// Runs a command line without the process-wide setup of [`main`].
+#[cfg(test)]
+fn status(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> u8 {
+    let cli = Cli::try_parse_from(words).expect("the arguments are valid");
+    execute(&Invocation::of_catalog(), cli.command, &cli.global)
 }
 
 /// Returns the definition of the whole command line.

@@ -40,11 +40,7 @@ pub struct MergeArgs {
 }
 
 /// Runs `synod merge` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
-    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(
+pub(crate) fn run(
     invocation: &Invocation,
     arguments: &MergeArgs,
     global: &GlobalOptions,

@@ -9,6 +9,7 @@ use synod_adapter::catalog;
 use synod_sweep::build;
 use synod_sweep::outputs::{NewFiles, is_out_of_space, resolve};
 
+use crate::terminal::CommandError;
 use crate::terminal::{fail, print, print_stderr, shell_quote};
 use crate::{built_in_servers, exit};
 
@@ -182,28 +183,15 @@ const STATE_MACHINE_FILES: [(&str, &str); 6] = [
 ];
 
 /// Runs `synod new-harness` and returns the exit status.
-pub fn run(arguments: &NewHarnessArgs) -> u8 {
-    match generate(arguments) {
-        Err(error) => {
-            let is_disk_fault =
-                matches!(&error, GenerateError::Write(_, cause) if is_out_of_space(cause));
-            let status = if is_disk_fault {
-                exit::HARNESS
-            } else {
-                exit::USAGE
-            };
-            fail(status, &error.to_string())
-        }
-        Ok((folder, sweep)) => {
-            let shown = folder.display().to_string();
-            print_stderr(&format!(
-                "Try it with: cd {} && {sweep}",
-                shell_quote(&shown)
-            ));
-            print(&format!("{shown}\n"));
-            exit::PASSED
-        }
-    }
+pub fn run(arguments: &NewHarnessArgs) -> Result<u8, CommandError> {
+    let (folder, sweep) = generate(arguments).map_err(|error| match &error {
+        GenerateError::Write(_, cause) if is_out_of_space(cause) => CommandError::harness(error),
+        _ => CommandError::usage(error),
+    })?;
+    let shown = folder.display().to_string();
+    print_stderr(&format!("Try it with: cd {} && {sweep}", shell_quote(&shown)));
+    print(&format!("{shown}\n"));
+    Ok(exit::PASSED)
 }
 
 /// Where a new package gets `synod-sim` from.

@@ -104,11 +104,7 @@ struct JsonOutput<'a> {
 }
 
 /// Runs the command.
-pub(crate) fn run(invocation: &Invocation, arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
-    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(
+pub(crate) fn run(
     invocation: &Invocation,
     arguments: &ReplayArgs,
     global: &GlobalOptions,
@@ -384,7 +380,7 @@ pub(crate) fn execute(
     settings.local.shows_printed = purpose != Purpose::Data;
     settings.local.keeps_interrupted_run = purpose == Purpose::Files;
     settings.length = run_length::length(&source.load_plan(&target)?.plan.end);
-    let mut place = work.executor(source.as_mut()).map_err(HarnessError)?;
+    let mut place = work.executor(source.as_mut())?;
     // An in-process run never polls for interrupts, so keep the default Ctrl-C handler.
     let halt = if work.in_process {
         Arc::default()

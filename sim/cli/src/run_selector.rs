@@ -119,16 +119,10 @@ impl RunSelector {
         invocation: &Invocation,
         options: &RunOptions,
         action: &str,
-    ) -> Result<FailingRun, u8> {
-        crate::server_trial::check_seed(invocation, self, options)
-            .map_err(|error| error.report())?;
-        let found = self
-            .resolve(options)
-            .and_then(|(settings, mut source, target)| {
-                let drawn = source.load_plan(&target)?;
-                Ok((settings, drawn))
-            });
-        let (settings, drawn) = found.map_err(|error| error.report())?;
+    ) -> Result<FailingRun, CommandError> {
+        crate::server_trial::check_seed(invocation, self, options)?;
+let (settings, mut source, target) = self.resolve(options)?;
+let drawn = source.load_plan(&target)?;
         let origin = drawn.origin.as_ref();
         let check = origin.and_then(|origin| origin.check.as_deref());
         let is_lost = origin.is_some_and(|origin| origin.digest == NO_DIGEST);
@@ -139,7 +133,7 @@ impl RunSelector {
                 "cannot {action} a `{check}` failure: the run hangs or kills its process, so it \
                  cannot be re-run repeatedly"
             );
-            return Err(fail(exit::USAGE, &message));
+            return Err(message.into());
         }
         // These runs execute in this process, one per core, without a worker's memory limit.
         let bytes_per_run = run_length::memory_limit(
@@ -149,7 +143,7 @@ impl RunSelector {
         memory_limit::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
         let recorded_check = check.map(str::to_owned);
         let mut spec =
-            run_spec(&settings, drawn).map_err(|error| CommandError::from(error).report())?;
+            run_spec(&settings, drawn)?;
         let outcome = run(&spec);
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let record = outcome.record;
@@ -160,7 +154,8 @@ impl RunSelector {
                 message += "; the reproducer records nondeterminism, so use `replay --diff` with \
                  the run's own seed to find where two runs diverge";
             }
-            return Err(fail(exit::VACUOUS, &message));
+            let status = exit::VACUOUS;
+return Err(CommandError { status, message });
         };
         if let Some(recorded) = recorded_check.filter(|recorded| *recorded != goal.check) {
             print_stderr(&format!(

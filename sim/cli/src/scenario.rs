@@ -91,9 +91,9 @@ Examples:
   synod scenario schema > scenario-v1.json";
 
 /// Runs a subcommand of `synod scenario` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &GlobalOptions) -> u8 {
-    match command {
-        ScenarioCommand::Try(arguments) => try_scenario::run(invocation, &arguments, global),
+pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &GlobalOptions) -> Result<u8, CommandError> {
+    Ok(match command {
+        ScenarioCommand::Try(arguments) => try_scenario::run(invocation, &arguments, global)?,
         ScenarioCommand::Check { paths, sets } => check(&paths, &sets),
         ScenarioCommand::New { name, output } => new(name.as_deref(), output.as_deref()),
         ScenarioCommand::List { folder } => list(folder.as_deref()),
@@ -103,7 +103,7 @@ pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &Gl
             sets,
         } => show(&scenario, seed, &sets),
         ScenarioCommand::Schema => print(&schema::text(&names())),
-    }
+})
 }
 
 /// Prints `text` to standard output and returns [`PASSED`].

@@ -5,6 +5,7 @@ use synod_core::known_names::names;
 use synod_reports::schema::{EVENTS, RESULTS, SUMMARY};
 use synod_scenario::schema;
 
+use crate::terminal::CommandError;
 use crate::exit;
 use crate::terminal::{fail, print};
 
@@ -40,17 +41,14 @@ enum Document {
 }
 
 /// Runs `synod schema` and returns the exit status.
-pub fn run(arguments: &SchemaArgs) -> u8 {
+pub fn run(arguments: &SchemaArgs) -> Result<u8, CommandError> {
     match arguments.document {
         Document::Summary => print(SUMMARY),
         Document::Results => print(RESULTS),
         Document::Events => print(EVENTS),
         Document::Protocol => print(synod_external::SCHEMA),
-        Document::Server => match crate::server_file::SCHEMA {
-            Ok(schema) => print(schema),
-            Err(error) => return fail(exit::USAGE, &error.to_string()),
-        },
+        Document::Server => print(crate::server_file::SCHEMA.map_err(CommandError::usage)?),
         Document::Scenario => print(&schema::text(&names())),
     }
-    exit::PASSED
+    Ok(exit::PASSED)
 }

@@ -73,11 +73,7 @@ pub struct ShrinkArgs {
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the command.
-pub(crate) fn run(invocation: &Invocation, arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
-    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(
+pub(crate) fn run(
     invocation: &Invocation,
     arguments: &ShrinkArgs,
     global: &GlobalOptions,
@@ -90,13 +86,9 @@ fn try_run(
     }
     let FailingRun {
         spec, goal, origin, ..
-    } = match arguments
+    } = arguments
         .which
-        .failing_run(invocation, &arguments.run, "shrink")
-    {
-        Ok(failing) => failing,
-        Err(status) => return Ok(status),
-    };
+        .failing_run(invocation, &arguments.run, "shrink")?;
     let plan = spec.plan.clone();
     let file = output(&mut guard, arguments, &plan)?;
     let out = file.path();
@@ -254,16 +246,7 @@ mod tests {
     use super::*;
     use crate::{Cli, Command};
 
-    fn status(words: &[&str]) -> u8 {
-        let cli = Cli::try_parse_from(words).expect("the arguments are valid");
-        match cli.command {
-            Command::Shrink(arguments) => run(&Invocation::of_catalog(), &arguments, &cli.global),
-            Command::Replay(arguments) => {
-                crate::replay::run(&Invocation::of_catalog(), &arguments, &cli.global)
-            }
-            other => panic!("{other:?}"),
-        }
-    }
+    use crate::status;
 
     #[test]
     fn passing_or_missing_run_is_not_shrunk() {

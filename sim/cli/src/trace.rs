@@ -74,11 +74,7 @@ impl Form {
 }
 
 /// Runs the command.
-pub(crate) fn run(invocation: &Invocation, arguments: &TraceArgs, global: &GlobalOptions) -> u8 {
-    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(
+pub(crate) fn run(
     invocation: &Invocation,
     arguments: &TraceArgs,
     global: &GlobalOptions,

@@ -45,11 +45,7 @@ pub struct TriageArgs {
 }
 
 /// Runs `synod triage` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> u8 {
-    try_run(invocation, arguments).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8, CommandError> {
+pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8, CommandError> {
     let issues = issues(&arguments.folder)?;
     let mut guard = OutputGuard::new(invocation, result_folder::files(&arguments.folder));
     if let Some(out) = &arguments.out {

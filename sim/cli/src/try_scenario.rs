@@ -107,11 +107,7 @@ pub struct TryArgs {
 }
 
 /// Runs `synod scenario try` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &TryArgs, global: &GlobalOptions) -> u8 {
-    try_run(invocation, arguments, global).unwrap_or_else(|error| error.report())
-}
-
-fn try_run(
+pub(crate) fn run(
     invocation: &Invocation,
     arguments: &TryArgs,
     global: &GlobalOptions,

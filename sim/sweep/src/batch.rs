@@ -24,7 +24,7 @@ pub struct BatchRunner<'t, 'a> {
     /// The known failures. A run that matches one gets the verdict `excused`.
     pub known: &'t [KnownFailure],
     /// Provides the workers for given settings.
-    pub place: &'t mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
+    pub place: &'t mut dyn FnMut(&Settings) -> Result<Executor<'a>, HarnessError>,
 }
 
 impl BatchRunner<'_, '_> {
@@ -46,7 +46,7 @@ impl BatchRunner<'_, '_> {
             keep: Artifacts::Line,
         });
         let mut order: ReorderBuffer<(ResultLine, u64)> = ReorderBuffer::default();
-        let mut place = (self.place)(settings).map_err(HarnessError)?;
+        let mut place = (self.place)(settings)?;
         let pool = WorkerPool {
             settings: &settings.with_known(self.known),
             jobs: self.jobs,

@@ -65,7 +65,7 @@ pub fn hunt<'a>(
     plan: &HuntOptions,
     cpu_limit: Option<Duration>,
     halt: &AtomicBool,
-    place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
+    place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, HarnessError>,
     progress: &mut dyn FnMut(&HuntCounters),
 ) -> Result<HuntResult, HarnessError> {
     let invocation = Invocation::of_catalog();

@@ -1,5 +1,6 @@
 //! Executes one job of a sweep: builds the plan, runs it, and collects the requested artifacts.
 
+use crate::shrink::search::ShrinkError;
 use crate::pool::HarnessError;
 use crate::scenario_source::{SourceError, find_subject};
 use serde::{Deserialize, Serialize};
@@ -60,7 +61,7 @@ pub struct JobReport {
     pub repro: Option<String>,
     /// The shrunk reproducer, or the reason why shrinking failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shrunk: Option<Result<ShrinkResult, String>>,
+    pub shrunk: Option<Result<ShrinkResult, ShrinkError>>,
     /// The metadata of the reproducer, if the job ran a reproducer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<ReproMetadata>,
@@ -214,7 +215,7 @@ pub fn execute(
                 .as_ref()
                 .map(|folder| OutputFolder::new(failure_folder(folder.as_ref(), &fingerprint)));
             let shrunk = target_failure(&report.line.record, &report.trace)
-                .ok_or_else(|| "the failure did not recur".to_owned())
+                .ok_or(ShrinkError::NoFailure)
                 .and_then(|goal| {
                     shrink_and_save(
                         &spec,

@@ -152,16 +152,26 @@ fn problem_of(error: &toml::de::Error) -> Problem {
     problem
 }
 
+/// Why a `--known` file is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum KnownFileError {
+    /// The file cannot be read.
+    #[error("{}: {}", .0.display(), .1)]
+    Io(std::path::PathBuf, std::io::Error),
+    /// An entry is invalid.
+    #[error(transparent)]
+    Invalid(#[from] LoadError),
+}
+
 /// Returns the entries that are still valid, and a warning for each expired entry.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if an entry has an invalid fingerprint, reason or date.
-pub fn read(path: &Path) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
-    let shown = path.display();
+pub fn read(path: &Path) -> Result<(Vec<KnownFailure>, Vec<String>), KnownFileError> {
     let text = crate::bounded_read::text(path, synod_scenario::extends::BYTES_MAX)
-        .map_err(|error| format!("{shown}: {error}"))?;
+        .map_err(|error| KnownFileError::Io(path.to_owned(), error))?;
     parse(&text, &today()).map_err(|problem| {
-        LoadError::new(Source::new(shown.to_string(), text), vec![problem]).to_string()
+        LoadError::new(Source::new(path.display().to_string(), text), vec![problem]).into()
     })
 }
 

@@ -3,6 +3,7 @@
 //! Each failure is shrunk from its shortest run, with the same event budget. Merged shards therefore have
 //! the same files as an unsharded sweep.
 
+use crate::shrink::search::ShrinkError;
 use crate::folder_error::FolderError;
 use std::collections::BTreeMap;
 use std::io;
@@ -25,7 +26,7 @@ use crate::{PARTLY_SHRUNK_FILE, failure_html};
 pub(crate) const SHRUNK_FAILURES_MAX: usize = 5;
 
 /// The shrunk reproducer of a failure, or the reason why there is none.
-pub type ShrinkOutcome = Result<ShrinkResult, String>;
+pub type ShrinkOutcome = Result<ShrinkResult, ShrinkError>;
 
 /// The run with the fewest events of each failure that is not known. Among equals, the first counts.
 #[derive(Default)]
@@ -166,9 +167,7 @@ pub(crate) fn remove_surplus_shrunk_files(
 fn outcome_of(report: JobReport) -> ShrinkOutcome {
     report.shrunk.unwrap_or_else(|| {
         let record = report.line.record;
-        Err(record
-            .message
-            .unwrap_or_else(|| record.verdict.name().to_owned()))
+        Err(ShrinkError::Lost(record.message.unwrap_or_else(|| record.verdict.name().to_owned())))
     })
 }
 

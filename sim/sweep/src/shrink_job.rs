@@ -6,6 +6,7 @@ use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
 use synod_scenario::plan::Plan;
 
+use crate::shrink::search::ShrinkError;
 use crate::PARTLY_SHRUNK_FILE;
 use crate::outputs::OutputFolder;
 use crate::scenario_source::repro_section;
@@ -78,7 +79,7 @@ pub(crate) fn shrink_and_save(
     budget: u64,
     purpose: Option<Purpose>,
     progress: Option<&OutputFolder>,
-) -> Result<ShrinkResult, String> {
+) -> Result<ShrinkResult, ShrinkError> {
     let mut save = |best: &Plan, case: &TrialRunner<'_>| {
         // An error shows when the final file is written.
         let _ = progress.map(|it| {

@@ -24,11 +24,7 @@ fn resume_rejects_a_changed_scenario_or_a_corrupt_result_line() {
             .collect::<Vec<_>>()
     };
     let status = |rest: &[&str]| {
-        let cli = Cli::try_parse_from(words(rest)).expect("the arguments are valid");
-        match cli.command {
-            Command::Sweep(arguments) => run(&Invocation::of_catalog(), &arguments, &cli.global),
-            other => panic!("{other:?}"),
-        }
+        crate::status(words(rest))
     };
     std::fs::write(&file, text).expect("the file is writable");
     let scenario = file.display().to_string();
@@ -68,14 +64,7 @@ fn resumed_sweep_gets_the_remaining_time() {
     let out = temp.path().display().to_string();
     let words = "synod -q sweep --in-process smoke/healthy-3 --seeds 0..1 --time 1h --out";
     let words = words.split(' ').chain([&out[..]]);
-    let cli = Cli::try_parse_from(words).expect("the arguments are valid");
-    let Command::Sweep(arguments) = cli.command else {
-        panic!("{:?}", cli.command)
-    };
-    assert_eq!(
-        run(&Invocation::of_catalog(), &arguments, &cli.global),
-        exit::PASSED
-    );
+    assert_eq!(crate::status(words), exit::PASSED);
     let left = || {
         resume(&Invocation::of_catalog(), temp.path())
             .ok()
@@ -106,11 +95,7 @@ fn known_failure_does_not_fail_the_sweep_until_it_expires() {
                      --shrink 0 --bug commit-bound-inclusive --max-fail 1";
         let words: Vec<&str> = words.split_whitespace().collect();
         let all = [&words[..], &["--out", &out], more].concat();
-        let cli = Cli::try_parse_from(all).expect("the arguments are valid");
-        match cli.command {
-            Command::Sweep(arguments) => run(&Invocation::of_catalog(), &arguments, &cli.global),
-            other => panic!("{other:?}"),
-        }
+        crate::status(all)
     };
     assert_eq!(status(&[]), exit::FAILED);
     let summary = || {
@@ -177,19 +162,7 @@ fn sweep_shrinks_failures_unless_disabled() {
     let out = temp.path().join("out").display().to_string();
     let status = |words: &[&str]| {
         let all = ["synod", "-q", "--no-progress"].iter().chain(words);
-        match Cli::try_parse_from(all).expect("the arguments are valid") {
-            Cli {
-                command: Command::Sweep(arguments),
-                global,
-                ..
-            } => run(&Invocation::of_catalog(), &arguments, &global),
-            Cli {
-                command: Command::Replay(arguments),
-                global,
-                ..
-            } => crate::replay::run(&Invocation::of_catalog(), &arguments, &global),
-            other => panic!("{other:?}"),
-        }
+        crate::status(all)
     };
     let sweep = [
         "sweep",

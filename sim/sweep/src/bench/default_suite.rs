@@ -32,7 +32,7 @@ struct Sample {
 pub fn measure<'a>(
     times: u64,
     seeds: &Range<u64>,
-    place: &mut dyn FnMut() -> Result<Executor<'a>, String>,
+    place: &mut dyn FnMut() -> Result<Executor<'a>, HarnessError>,
     progress: &mut dyn FnMut(),
 ) -> Result<Vec<Measurement>, HarnessError> {
     let mut alone = Vec::new();
@@ -148,7 +148,7 @@ fn leader_changes(record: &RunRecord) -> u64 {
 fn sample<'a>(
     jobs: usize,
     seeds: &Range<u64>,
-    place: &mut dyn FnMut() -> Result<Executor<'a>, String>,
+    place: &mut dyn FnMut() -> Result<Executor<'a>, HarnessError>,
     progress: &mut dyn FnMut(),
 ) -> Result<Sample, HarnessError> {
     let (settings, halt) = (Settings::default(), AtomicBool::new(false));
@@ -169,7 +169,7 @@ fn sample<'a>(
     };
     let mut sample = Sample::default();
     let mut jobs_ns = 0;
-    let mut place = place().map_err(HarnessError)?;
+    let mut place = place()?;
     let (began, cpu) = (Instant::now(), cpu_time_with_children());
     pool.work(&mut place, &mut next, &mut |report| {
         jobs_ns += report.cpu_ns;

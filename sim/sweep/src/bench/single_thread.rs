@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
+use crate::pool::HarnessError;
 use synod_adapter::catalog;
 use synod_adapter::catalog::default_subject;
 use synod_adapter::process::{CLUSTER_ID, ProbeLevel, Setup, Subject};
@@ -52,7 +53,7 @@ pub fn measure_all(
     times: u64,
     work: &BenchmarkSizes,
     progress: &mut dyn FnMut(&str),
-) -> Result<Vec<Measurement>, String> {
+) -> Result<Vec<Measurement>, HarnessError> {
     let mut samples: [Vec<f64>; 5] = Default::default();
     for time in 0..times {
         progress(&format!("one thread, {} of {times}", time + 1));
@@ -124,17 +125,17 @@ pub(crate) fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
 ///
 /// # Errors
 /// Fails if a run does not pass, because its speed would be meaningless.
-pub(crate) fn full_run_message_rate(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, String> {
+pub(crate) fn full_run_message_rate(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, HarnessError> {
     let delivered = |seed| {
         let record = run(&RunSpec::new(subject(), draw(scenario, seed))).record;
         match record.verdict {
             Verdict::Pass => Ok(record.messages_delivered),
-            verdict => Err(format!(
+            verdict => Err(HarnessError(format!(
                 "seed {seed} of {} ended as {}: {}",
                 scenario.name,
                 verdict.name(),
                 record.message.unwrap_or_default()
-            )),
+            ))),
         }
     };
     let (delivered, seconds) = timed(|| seeds.map(delivered).sum::<Result<u64, _>>());
@@ -213,17 +214,17 @@ pub(crate) fn seconds_per_copy(
     seed: u64,
     operations: u32,
     copies: u32,
-) -> Result<f64, String> {
+) -> Result<f64, HarnessError> {
     let mut plan = draw(scenario, seed);
     plan.workload.operations = plan.workload.operations.max(2 * operations);
     let mut world = checked_world(plan);
     while world.operations() < u64::from(operations) {
         if !world.advance() {
-            return Err(format!(
+            return Err(HarnessError(format!(
                 "seed {seed} of {} ends after only {} operations",
                 scenario.name,
                 world.operations()
-            ));
+            )));
         }
     }
     let (copied, seconds) =
@@ -231,7 +232,7 @@ pub(crate) fn seconds_per_copy(
     if copied {
         Ok(seconds / f64::from(copies.max(1)))
     } else {
-        Err(format!("seed {seed} of {} cannot be copied", scenario.name))
+        Err(HarnessError(format!("seed {seed} of {} cannot be copied", scenario.name)))
     }
 }
 

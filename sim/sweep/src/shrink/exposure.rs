@@ -9,6 +9,7 @@ use synod_core::run::SecondFaults;
 use synod_reports::record::RunRecord;
 use synod_scenario::plan::Plan;
 
+use crate::shrink::search::ShrinkError;
 use crate::shrink::search::{ShrinkSearch, round_trip_and_run};
 use crate::shrink::trial_runner::TrialRunner;
 
@@ -19,7 +20,7 @@ use crate::shrink::trial_runner::TrialRunner;
 pub(super) fn without_audit<'a>(
     mut case: TrialRunner<'a>,
     plan: &Plan,
-) -> Result<(TrialRunner<'a>, Plan, RunRecord), String> {
+) -> Result<(TrialRunner<'a>, Plan, RunRecord), ShrinkError> {
     case.spec.second_faults = SecondFaults::Off;
     let error = match round_trip_and_run(&case, plan) {
         Ok((plan, record)) => return Ok((case, plan, record)),

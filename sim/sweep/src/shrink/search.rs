@@ -4,6 +4,7 @@
 //! replicas. They then restore default settings, simplify faults and round amounts. Each pass takes
 //! its first candidate that still fails, and never enlarges the aspect of the plan that it reduces.
 
+use serde::{Deserialize, Serialize};
 use synod_adapter::time::Instant;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::log_capture::LOG_TARGET;
@@ -42,6 +43,26 @@ pub struct Shrunk {
     pub is_done: bool,
 }
 
+/// Why a failing run has no shrunk reproducer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
+pub enum ShrinkError {
+    /// The run passed when it was repeated.
+    #[error("the failure did not recur")]
+    NoFailure,
+    /// No scenario file describes the plan.
+    #[error("the plan cannot be written as a reproducer")]
+    Unwritable,
+    /// The plan's file gives another run.
+    #[error("the plan fails differently after it is written as a reproducer")]
+    OtherFailure,
+    /// The final file gives another plan.
+    #[error("the shrunk file does not parse back to its plan")]
+    Unreadable,
+    /// The job hung or crashed, as this message says.
+    #[error("{0}")]
+    Lost(String),
+}
+
 /// Shrinks `plan` and labels the remaining lines. Calls `on_improvement` with each better plan.
 ///
 /// # Errors
@@ -50,7 +71,7 @@ pub fn shrink(
     case: TrialRunner<'_>,
     plan: &Plan,
     on_improvement: &mut dyn FnMut(&Plan, &TrialRunner<'_>),
-) -> Result<Shrunk, String> {
+) -> Result<Shrunk, ShrinkError> {
     let _threads = SearchThreads::keep_for(&case.spec);
     let (mut case, best, record) = exposure::without_audit(case, plan)?;
     case.mark_tried(&best);
@@ -82,7 +103,7 @@ pub fn shrink(
         .titled(&brief, &best, &title(plan, &record), &why)
         .text();
     if repro_writer.read(&file).as_ref() != Some(&best) {
-        return Err("the shrunk file does not parse back to its plan".to_owned());
+        return Err(ShrinkError::Unreadable);
     }
     Ok(Shrunk {
         file,
@@ -102,16 +123,16 @@ pub fn shrink(
 pub fn round_trip_and_run(
     case: &TrialRunner<'_>,
     plan: &Plan,
-) -> Result<(Plan, RunRecord), String> {
+) -> Result<(Plan, RunRecord), ShrinkError> {
     let plan = case
         .repro_writer
         .round_trip(&for_single_run(plan).without_lines())
-        .ok_or("the plan cannot be written as a reproducer")?;
+        .ok_or(ShrinkError::Unwritable)?;
     let trial = case.trial(&plan);
     if trial.meets(&case.goal) {
         Ok((plan, trial.record))
     } else {
-        Err("the plan fails differently after it is written as a reproducer".to_owned())
+        Err(ShrinkError::OtherFailure)
     }
 }
 
