@@ -13,7 +13,8 @@ use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::source::{self, Selection};
+use synod_sweep::source::Selection;
+use synod_sweep::fault_reach;
 use synod_sweep::{Invocation, scenario_source};
 
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
@@ -169,7 +170,7 @@ fn plan(invocation: &Invocation, arguments: &TryArgs) -> Result<EvaluationOption
                 let target = Target::Scenario(scenario.clone(), seed);
                 Ok(source.load_plan(&target)?.plan)
             });
-            source::ineffective_fault_kinds(
+            fault_reach::ineffective_fault_kinds(
                 &plans.collect::<Result<Vec<_>, CommandError>>()?,
                 subject,
             )

@@ -8,7 +8,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_scenario::plan::{EffectKey, EntryDraw, Expectation, Verb};
 
-use crate::source::{exposes_awaited_conditions, fault_can_affect};
+use crate::fault_reach::{exposes_awaited_conditions, fault_can_affect};
 
 /// Adds each entry that took effect to `faults` and `planned`, and each entry that should have
 /// taken effect to `planned` only.

@@ -24,9 +24,8 @@ use crate::result_folder::failure_folder;
 use crate::settings::{Artifacts, Job, Settings};
 use crate::shrink::trial::target_failure;
 use crate::shrink_job::{ShrinkResult, shrink_and_save};
-use crate::source::{
-    LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
-};
+use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
+use crate::fault_reach::{planned_fault_kinds, remove_fault_kind};
 use crate::{build, entry_counts, known_logs, lost_run};
 
 /// The result of a job. [`Job::keep`] selects which artifacts are present.

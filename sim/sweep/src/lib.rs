@@ -70,6 +70,7 @@ mod entry_counts;
 pub mod evaluation;
 pub mod explain;
 mod failure_folders;
+pub mod fault_reach;
 pub mod folder_error;
 mod general_entries;
 pub mod golden;

@@ -19,7 +19,8 @@ use super::{
 };
 use crate::applicability::{first_parse_error, fit, scenarios_for_other_engines};
 use crate::settings::Settings;
-use crate::source::{PlanSource, Selection, sweep_requirements};
+use crate::source::{PlanSource, Selection};
+use crate::fault_reach::{sweep_requirements};
 
 /// The scenarios that some [`Settings`] select, each parsed once.
 #[derive(Debug)]
