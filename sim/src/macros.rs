@@ -81,7 +81,7 @@ macro_rules! test {
         fn $name() {
             let settings = $crate::test!(@settings $(, $($options)*)?);
             let path = ::std::concat!(::std::module_path!(), "::", ::std::stringify!($name));
-            $crate::testing::allow_fresh_process(path, &settings);
+            $crate::testing::allow_fresh_process(path, settings.subject.as_deref());
             $crate::testing::suite_passes(env!("CARGO_MANIFEST_DIR"), $seeds, settings);
         }
     };
@@ -90,7 +90,7 @@ macro_rules! test {
         fn $name() {
             let settings = $crate::test!(@settings $(, $($options)*)?);
             let path = ::std::concat!(::std::module_path!(), "::", ::std::stringify!($name));
-            $crate::testing::allow_fresh_process(path, &settings);
+            $crate::testing::allow_fresh_process(path, settings.subject.as_deref());
             $crate::testing::passes(env!("CARGO_MANIFEST_DIR"), $scenario, $seeds, settings);
         }
     };

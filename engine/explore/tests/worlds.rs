@@ -137,19 +137,19 @@ fn reductions_preserve_the_reachable_commits() {
 /// Finds `bug` and checks that its trace replays. Returns the violation and the number of states.
 fn found(
     bug: Bug,
-    judges: CheckDepth,
+    checks: CheckDepth,
     bounds: Bounds,
     reductions: Reductions,
 ) -> (Counterexample, u64) {
     let plan = SearchConfig {
-        checks: judges,
+        checks,
         bug: Some(bug),
         reductions,
         ..plan(bounds)
     };
     let (end, counts) = search(plan, &mut |counts| counts.states < 4_000_000);
     let SearchEnd::Violation(broken) = end else {
-        panic!("{bug:?} by {judges:?}: {end:?}, {counts:?}");
+        panic!("{bug:?} by {checks:?}: {end:?}, {counts:?}");
     };
     assert_eq!(
         replay(&plan, &broken.trace),
@@ -209,7 +209,7 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
         corruptions: 1,
         ..two
     };
-    for (bug, judges, bounds, kind) in [
+    for (bug, checks, bounds, kind) in [
         (Bug::CommitOverHole, ReferenceModel, two, "claim: "),
         (
             Bug::CommitAppliesStaleBallotEntry,
@@ -241,7 +241,7 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
             "contract VotePrecedesMaxBal",
         ),
     ] {
-        let (broken, _) = found(bug, judges, bounds, Reductions::ALL);
+        let (broken, _) = found(bug, checks, bounds, Reductions::ALL);
         assert!(
             broken.violation.to_string().starts_with(kind),
             "{bug:?}: {}",

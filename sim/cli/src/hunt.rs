@@ -162,7 +162,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
     let base = Settings {
         scenarios: arguments.scenario.clone(),
         subject: Some(subject.to_owned()),
-        judges: Some(arguments.checks),
+        checks: Some(arguments.checks),
         only: CheckFilter::only(&arguments.only),
         strategy: arguments.strategy,
         ..Settings::default()

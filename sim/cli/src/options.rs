@@ -146,7 +146,7 @@ impl RunOptions {
                 .collect(),
             length: length_multiplier(&self.set),
             only: CheckFilter::only(&self.only),
-            judges: self.checks,
+            checks: self.checks,
             subject: self.subject.clone(),
             bug: self.bug.clone(),
             strategy: self.strategy,

@@ -480,7 +480,7 @@ fn obstacle(origin: &ReproMetadata, options: &RunOptions) -> Option<&'static str
         || is_other(&options.subject, Some(&origin.subject))
         || is_other(&options.bug, origin.bug.as_ref())
         || !options.only.is_empty() && CheckFilter::only(&options.only) != origin.only
-        || options.checks.is_some_and(|judges| judges != origin.judges)
+        || options.checks.is_some_and(|checks| checks != origin.checks)
         || options.beyond_contract
         // An option of the engine is part of the plan, so another value counts as an edit.
         || options.set.iter().any(|it| !it.starts_with("subject."));

@@ -184,10 +184,10 @@ pub fn ambiguous_scenario_message(argument: &str, names: &[&str]) -> String {
 
 /// Returns the shell-quoted flags that recreate `settings`, each with a leading space.
 pub fn flags_for(settings: &Settings) -> String {
-    let judges = settings
-        .judges
+    let checks = settings
+        .checks
         .iter()
-        .map(|judges| ("checks", judges.name()));
+        .map(|checks| ("checks", checks.name()));
     let sets = settings.set.iter().map(|set| ("set", set.as_str()));
     let only = settings
         .only
@@ -208,7 +208,7 @@ pub fn flags_for(settings: &Settings) -> String {
         .chain(strategy)
         .chain(sets)
         .chain(only)
-        .chain(judges)
+        .chain(checks)
         .map(|(option, value)| format!(" --{option} {}", shell_quote(value)))
         .collect()
 }

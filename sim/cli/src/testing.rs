@@ -51,21 +51,14 @@ impl<S: Subject> Tested for &'static S {
 
 /// Lets the checks start the test at `path` in a second process. Only `test!` calls this, because a test
 /// with other code might not be safe to repeat.
-#[doc(hidden)]
-pub fn allow_fresh_process(path: &str, settings: &Settings) {
+pub fn allow_fresh_process(path: &str, subject: Option<&str>) {
     let (_crate, name) = path.split_once("::").unwrap_or_default();
-    if let Some(subject) = settings.subject.as_deref().and_then(catalog::find) {
+    if let Some(subject) = subject.and_then(catalog::find) {
         synod_check::allow_fresh_process(subject, vec!["--exact".into(), name.into()]);
     }
 }
 
-/// Asserts that `scenario` passes with each of `seeds`.
-///
-/// `scenario` is a name in the library, or a path that ends in `.toml` and is relative to `folder`.
-///
-/// # Panics
-/// Panics with the failure summary of the first run that does not pass. Also panics if the scenario
-/// cannot be loaded or `seeds` is empty.
+/// Implements `synod_sim::testing::passes`.
 #[track_caller]
 pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Settings) {
     let name = if scenario.ends_with(".toml") {
@@ -77,11 +70,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     panic_on_error(run_scenario(&name, seeds, &settings), &settings);
 }
 
-/// Asserts that the default suite passes with each of `seeds`.
-///
-/// # Panics
-/// Shrinks the first run that does not pass, writes its reproducer below `folder`, and panics with its
-/// failure summary. Also panics if the suite cannot be loaded or `seeds` is empty.
+/// Implements `synod_sim::testing::suite_passes`.
 #[track_caller]
 pub fn suite_passes(folder: &str, seeds: Range<u64>, mut settings: Settings) {
     settings.scenarios.clear();

@@ -180,7 +180,7 @@ mod tests {
         info.shard = Some(shard);
         info.settings.bug = Some("b".to_owned());
         info.settings.only = CheckFilter::only(&["ghost".to_owned()]);
-        info.settings.judges = Some(CheckScope::Client);
+        info.settings.checks = Some(CheckScope::Client);
         assert_eq!(
             sweep_key(&info),
             "a with b planted, judged by ghost alone, judged by what clients see, seeds 0..3, \

@@ -457,7 +457,7 @@ fn check_branches(scenario: &Scenario, problems: &mut Vec<Problem>) {
 /// Checks that `repro.strikes` is in strictly increasing event order and names existing replicas.
 fn check_crash_points(scenario: &Scenario, problems: &mut Vec<Problem>) {
     let listed = scenario.repro.as_ref();
-    let Some(listed) = listed.and_then(|repro| repro.strikes.as_ref()) else {
+    let Some(listed) = listed.and_then(|repro| repro.crash_points.as_ref()) else {
         return;
     };
     let mut pairs = listed.get_ref().windows(2);

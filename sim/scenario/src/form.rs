@@ -333,7 +333,8 @@ pub struct Repro {
     /// The events at which the run's random decisions are reseeded.
     pub branches: Option<Spanned<Vec<Branch>>>,
     /// The injected crashes.
-    pub strikes: Option<Spanned<Vec<CrashPoint>>>,
+    #[serde(rename = "strikes")]
+    pub crash_points: Option<Spanned<Vec<CrashPoint>>>,
 }
 
 impl Repro {
@@ -345,7 +346,7 @@ impl Repro {
 
     /// Returns the injected crashes.
     pub fn crash_points(&self) -> Vec<CrashPoint> {
-        let strikes = self.strikes.as_ref().map(Spanned::get_ref);
-        strikes.cloned().unwrap_or_default()
+        let listed = self.crash_points.as_ref().map(Spanned::get_ref);
+        listed.cloned().unwrap_or_default()
     }
 }

@@ -47,7 +47,7 @@ fn by_check(
     targets: &[Target],
     ablation: &mut Ablation,
 ) -> Result<(), HarnessError> {
-    let checks = settings.judges.unwrap_or_default();
+    let checks = settings.checks.unwrap_or_default();
     let enabled: Vec<&str> = synod_core::run::checks()
         .filter(|check| is_check_enabled(check, checks, &settings.only))
         .collect();

@@ -213,7 +213,7 @@ fn assumes_majority_quorums(plan: &Plan, subject: &dyn Subject) -> bool {
 /// In a leaderless engine, each fault that selects by role picks its own stand-in for the leader.
 /// Two such faults may disagree, which can change the expected result of an operation.
 fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, &'static str)> {
-    let finds = fault_has_target(Some(subject));
+    let finds = fault_has_target(subject);
     let by_role = |who: &ReplicaTarget| {
         matches!(
             who,

@@ -19,7 +19,7 @@ pub(super) fn add(
     counts: &BTreeMap<EffectKey, u64>,
 ) {
     let (plan, subject) = (&spec.plan, spec.subject);
-    let can_inject = fault_can_affect(Some(subject), plan);
+    let can_inject = fault_can_affect(subject, plan);
     let script_is_timed = exposes_awaited_conditions(plan, subject);
     let random = plan.nemesis.iter();
     let random = random.map(|timed| (timed.number, can_inject(&timed.fault)));

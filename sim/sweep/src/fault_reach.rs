@@ -59,7 +59,7 @@ pub(crate) fn sweep_requirements(
 pub fn ineffective_fault_kinds(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
     let mut effective = BTreeMap::new();
     for plan in plans {
-        let can_affect = fault_can_affect(Some(subject), plan);
+        let can_affect = fault_can_affect(subject, plan);
         for fault in nemesis_faults(plan).chain(scripted_faults(plan)) {
             *effective.entry(fault.kind()).or_insert(false) |= can_affect(fault);
         }
@@ -86,7 +86,7 @@ fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 /// is vacuous.
 pub fn planned_fault_kinds(
     plan: &Plan,
-    subject: Option<&dyn Subject>,
+    subject: &dyn Subject,
     messages: u64,
 ) -> Vec<String> {
     let mut kinds: Vec<&str> = fault_kinds(plan, subject)
@@ -97,7 +97,7 @@ pub fn planned_fault_kinds(
         ))
         .collect();
     // Neither the links between replicas nor those of clients can then duplicate a message.
-    if subject.is_some_and(|subject| subject.links() > Links::Datagrams && !subject.deduplicates())
+    if subject.links() > Links::Datagrams && !subject.deduplicates()
     {
         kinds.retain(|kind| *kind != Effect::NetworkDuplicate.name());
     }
@@ -106,9 +106,9 @@ pub fn planned_fault_kinds(
     kinds.into_iter().map(str::to_owned).collect()
 }
 
-fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item = &'static str> {
+fn fault_kinds(plan: &Plan, subject: &dyn Subject) -> impl Iterator<Item = &'static str> {
     let can_affect = fault_can_affect(subject, plan);
-    let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
+    let script_is_timed = exposes_awaited_conditions(plan, subject);
     // Conditions are shared between scenarios, so one may have nothing to act on.
     let own = plan
         .nemesis
@@ -135,22 +135,20 @@ pub(crate) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> 
         .all(|step| is_observable(&step.verb, subject))
 }
 
-/// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
+/// Returns a predicate for whether a fault can affect `subject`.
 pub(crate) fn fault_can_affect(
-    subject: Option<&dyn Subject>,
+    subject: &dyn Subject,
     plan: &Plan,
 ) -> impl Fn(&Fault) -> bool {
     let has_target = fault_has_target(subject);
-    let assumed = subject.filter(|_| !plan.network.beyond_contract);
-    let assumed = assumed.map(|subject| FaultModel::of_run(subject, &plan.cluster.knobs));
-    let assumed = assumed.unwrap_or_default();
-    let files = subject.map(Subject::files);
+    let assumed = match plan.network.beyond_contract {
+        true => FaultModel::default(),
+        false => FaultModel::of_run(subject, &plan.cluster.knobs),
+    };
     move |fault| {
-        let is_ruled_out =
-            subject.is_some_and(|it| (fault.definition().is_ruled_out)(it, &assumed));
-        let misses_files =
-            files.is_some_and(|own| matches_only_built_in_files(fault.file_prefix(), own));
-        has_target(fault) && !(is_ruled_out || misses_files)
+        has_target(fault)
+            && !(fault.definition().is_ruled_out)(subject, &assumed)
+            && !matches_only_built_in_files(fault.file_prefix(), subject.files())
     }
 }
 
@@ -163,24 +161,23 @@ fn matches_only_built_in_files(prefix: &str, own: &[&str]) -> bool {
     !prefix.is_empty() && library_subject().is_some_and(|it| matches(it.files())) && !matches(own)
 }
 
-/// Returns a predicate for whether a fault's target and trigger can be identified in `subject`, or
-/// in any system if that is `None`.
+/// Returns a predicate for whether a fault's target and trigger can be identified in `subject`.
 ///
 /// Targeting by message kind, by accepts or by disk contents needs a reader that decodes them.
-pub(crate) fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
-    let kinds = subject.map(|subject| subject.reader().map_or(&[][..], |reader| reader.kinds()));
-    let has_leader = subject.is_none_or(Subject::has_leader);
+pub(crate) fn fault_has_target(subject: &dyn Subject) -> impl Fn(&Fault) -> bool {
+    let kinds = subject.reader().map_or(&[][..], |reader| reader.kinds());
+    let has_leader = subject.has_leader();
     let has_none_of = move |named: &[String]| {
         let known = |kind: &String| {
-            kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()))
+            kinds.contains(&kind.as_str())
                 || has_leader && ROLES.contains(&kind.as_str())
                 || kind == WRITE_ACK
         };
         !named.is_empty() && !named.iter().any(known)
     };
-    let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
-    let reconfigures = subject.is_none_or(Subject::reconfigures);
-    let left_out: Vec<_> = subject.map_or_else(Vec::new, kinds::unsupported_by);
+    let hides_storage = !subject.shows_media();
+    let reconfigures = subject.reconfigures();
+    let left_out: Vec<_> = kinds::unsupported_by(subject);
     move |fault| {
         let needs_reader =
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
@@ -290,20 +287,20 @@ mod tests {
             (100, 100, Fault::on("pause", ReplicaTarget::All)),
             (300, 100, Fault::on("pause", ReplicaTarget::All)),
         ]);
-        assert_eq!(planned_fault_kinds(&plan, None, 1_000_000), ["pause"]);
+        assert_eq!(planned_fault_kinds(&plan, &Synod, 1_000_000), ["pause"]);
         let mut of_a_condition = plan.clone();
         for timed in &mut of_a_condition.nemesis {
             timed.number.0 += conditions::NUMBER_BASE.0;
         }
-        assert!(planned_fault_kinds(&of_a_condition, None, 0).is_empty());
+        assert!(planned_fault_kinds(&of_a_condition, &Synod, 0).is_empty());
         (plan.network.loss, plan.network.duplicate) = (1000, 10);
-        assert_eq!(planned_fault_kinds(&plan, None, 999), ["pause"]);
+        assert_eq!(planned_fault_kinds(&plan, &Synod, 999), ["pause"]);
         assert_eq!(
-            planned_fault_kinds(&plan, None, 1000),
+            planned_fault_kinds(&plan, &Synod, 1000),
             ["network.loss", "pause"]
         );
         assert_eq!(
-            planned_fault_kinds(&plan, None, 100_000),
+            planned_fault_kinds(&plan, &Synod, 100_000),
             ["network.duplicate", "network.loss", "pause"]
         );
     }
@@ -325,7 +322,7 @@ mod tests {
             line: 0,
         });
         plan.network.loss = 1000;
-        let of = |plan: &Plan| planned_fault_kinds(plan, None, 1_000_000);
+        let of = |plan: &Plan| planned_fault_kinds(plan, &Synod, 1_000_000);
         assert_eq!(of(&plan), ["kill", "network.loss", "pause"]);
         remove_fault_kind(&mut plan, "kill");
         assert_eq!(of(&plan), ["network.loss", "pause"]);
@@ -343,14 +340,13 @@ mod tests {
         let voters = ReplicaTarget::Acknowledgers((0..3).map(Node).collect());
         let jump = Fault::on("clock-jump", ReplicaTarget::All).with("by", 1);
         let plan = samples::with(&[(100, 100, Fault::on("pause", voters)), (300, 0, jump)]);
-        let of = |subject| planned_fault_kinds(&plan, subject, 0);
-        assert_eq!(of(None), ["clock-jump", "pause"]);
-        assert_eq!(of(Some(&Synod)), ["pause"]);
-        assert!(of(Some(&Abd)).is_empty(), "ABD has no message reader");
+        let of = |subject: &dyn Subject| planned_fault_kinds(&plan, subject, 0);
+        assert_eq!(of(&Synod), ["pause"]);
+        assert!(of(&Abd).is_empty(), "ABD has no message reader");
         let lost = |kind: &str| {
             let fault = Fault::new("lose").with("kind", vec![kind.to_owned()]);
             let plan = samples::with(&[(100, 100, fault)]);
-            planned_fault_kinds(&plan, Some(&Synod), 0)
+            planned_fault_kinds(&plan, &Synod, 0)
         };
         assert_eq!(lost("accept"), ["lose"]);
         assert!(lost("no-such-kind").is_empty());
@@ -377,7 +373,7 @@ mod tests {
             ),
         ] {
             let plan = samples::with(&[(100, 100, fault)]);
-            let is_asked = |subject| !planned_fault_kinds(&plan, Some(subject), 0).is_empty();
+            let is_asked = |subject| !planned_fault_kinds(&plan, subject, 0).is_empty();
             assert_eq!([&Synod as &dyn Subject, &Abd].map(is_asked), asked);
         }
         let can = |subject| Milestone::SessionReopened.can_show(subject);
@@ -409,8 +405,8 @@ mod tests {
         ] {
             plan.script = vec![step(waits(what)), step(pause.clone())];
             let both = ["disk-stall", "pause"];
-            assert_eq!(planned_fault_kinds(&plan, Some(&Synod), 0), both);
-            let of = planned_fault_kinds(&plan, Some(&Abd), 0);
+            assert_eq!(planned_fault_kinds(&plan, &Synod, 0), both);
+            let of = planned_fault_kinds(&plan, &Abd, 0);
             assert_eq!(of, if shown { &both[..] } else { &both[..1] });
         }
     }
@@ -429,11 +425,11 @@ mod tests {
         ] {
             plan.network.latency = latency;
             assert_eq!(
-                planned_fault_kinds(&plan, None, 1000).contains(&"reorder".to_owned()),
+                planned_fault_kinds(&plan, &Synod, 1000).contains(&"reorder".to_owned()),
                 decided,
                 "{latency:?}"
             );
-            assert!(planned_fault_kinds(&plan, None, 999).is_empty());
+            assert!(planned_fault_kinds(&plan, &Synod, 999).is_empty());
         }
     }
 }

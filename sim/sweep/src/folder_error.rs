@@ -10,7 +10,7 @@ use synod_reports::summary::FORMAT;
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum FolderError {
     #[error("{0}: {1}; expected the result folder of a sweep")]
-    NotAFolderOfResults(PathBuf, io::Error),
+    NotAResultFolder(PathBuf, io::Error),
     #[error("{0}: {1}")]
     Io(PathBuf, io::Error),
     #[error("{0}: {1}")]

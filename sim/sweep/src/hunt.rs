@@ -136,7 +136,7 @@ pub fn hunt<'a>(
         count.first_run = Some((record.scenario.clone(), record.seed));
     }
     found.truncate(CONFIRMATION_BATCH);
-    count.client_visible = match plan.settings.judges.unwrap_or_default() {
+    count.client_visible = match plan.settings.checks.unwrap_or_default() {
         CheckScope::Client => count.detections > 0,
         CheckScope::All => is_client_visible(plan, &mut trials, &found)?,
     };
@@ -261,7 +261,7 @@ fn is_client_visible(
 ) -> Result<bool, HarnessError> {
     // Enable every black-box check, regardless of the hunt's own filter.
     let settings = Settings {
-        judges: Some(CheckScope::Client),
+        checks: Some(CheckScope::Client),
         only: CheckFilter::default(),
         ..plan.settings.clone()
     };

@@ -161,8 +161,8 @@ pub fn execute(
         line.strategy = Some(name(spec.plan.strategy).to_owned());
         line.planned = planned_fault_kinds(
             &spec.plan,
-            Some(spec.subject),
-            outcome.fault_phase_deliveries,
+spec.subject,
+ outcome.fault_phase_deliveries,
         );
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
@@ -314,17 +314,18 @@ pub fn run_spec(settings: &Settings, drawn: LoadedPlan) -> Result<RunSpec, Sourc
     let mut plan = drawn.plan;
     plan.strategy = settings.strategy.unwrap_or(plan.strategy);
     let subject = settings.subject.clone().or(drawn.subject);
+    let origin = drawn.origin.unwrap_or_default();
     let check_filter = if settings.only.is_unrestricted() {
-        drawn.only
+        origin.only
     } else {
         settings.only.clone()
     };
-    let judges = settings.judges.or(drawn.judges).unwrap_or_default();
+    let checks = settings.checks.unwrap_or(origin.checks);
     Ok(RunSpec {
         subject: find_subject(subject.as_deref())?,
-        bug: settings.bug.clone().or(drawn.bug),
-        probe: judges.probe(&check_filter),
-        checks: judges,
+        bug: settings.bug.clone().or(origin.bug),
+        probe: checks.probe(&check_filter),
+        checks,
         check_filter,
         record: Recording::Nothing,
         timeout_multiplier: 1,
@@ -339,7 +340,7 @@ pub fn repro_metadata(spec: &RunSpec, record: &RunRecord) -> ReproMetadata {
         subject: spec.subject.name().to_owned(),
         bug: spec.bug.clone(),
         only: spec.check_filter.clone(),
-        judges: spec.checks,
+        checks: spec.checks,
         check: record.check.clone(),
         digest: record.digest.clone(),
         build: build::identity().to_owned(),

@@ -109,7 +109,7 @@ fn availability(info: &RunInfo) -> BTreeMap<String, Availability> {
     let settings = &info.settings;
     let subject = catalog::find(settings.subject.as_deref().unwrap_or(default_subject()));
     let is_instrumented = subject.is_some_and(|it| it.tells_facts() == FactLevel::All);
-    let scope = settings.judges.unwrap_or_default();
+    let scope = settings.checks.unwrap_or_default();
     let of = |check| match check {
         CONTRACT if !is_instrumented => Availability::Unavailable("only for the built-in engine"),
         _ if subject.is_some_and(|it| Suite::lacks_instrumentation(it, check)) => {

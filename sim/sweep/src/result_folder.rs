@@ -143,12 +143,12 @@ impl RunInfo {
     fn unavailable_checks(&self) -> BTreeMap<String, String> {
         let settings = &self.settings;
         let name = settings.subject.as_deref().unwrap_or(default_subject());
-        let checks = settings.judges.unwrap_or_default();
-        let judges = |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
+        let checks = settings.checks.unwrap_or_default();
+        let is_enabled = |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
         catalog::find(name)
             .into_iter()
             .flat_map(Suite::unsupported_checks)
-            .filter(judges)
+            .filter(is_enabled)
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .collect()
     }
@@ -197,7 +197,7 @@ impl RunInfo {
         } else {
             (wording.only)(only.selected())
         };
-        let scope = match self.settings.judges {
+        let scope = match self.settings.checks {
             Some(CheckScope::Client) => wording.black_box,
             _ => "",
         };
@@ -627,7 +627,7 @@ pub fn overview_file(path: &Path) -> PathBuf {
 pub fn read_info(path: &Path) -> Result<RunInfo, FolderError> {
     let file = path.join(RUN_INFO_FILE);
     let text = bounded_read::document(&file)
-        .map_err(|error| FolderError::NotAFolderOfResults(file.clone(), error))?;
+        .map_err(|error| FolderError::NotAResultFolder(file.clone(), error))?;
     parse_versioned(&text).map_err(|error| FolderError::Format(file, error))
 }
 

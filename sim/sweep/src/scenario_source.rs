@@ -317,28 +317,21 @@ pub(crate) fn loaded_plan(
         .and_then(|repro| repro.subject.clone())
         .or_else(|| scenario.subject.clone());
     let scope = repro.and_then(|repro| repro.checks.as_deref());
-    let judges = scope.map(CheckScope::from_name).transpose()?;
+    let checks = scope.map(CheckScope::from_name).transpose()?;
     let origin = repro.map(|repro| ReproMetadata {
         subject: subject
             .clone()
             .unwrap_or_else(|| default_subject().to_owned()),
         bug: repro.bug.clone(),
         only: check_filter(repro),
-        judges: judges.unwrap_or_default(),
+        checks: checks.unwrap_or_default(),
         check: repro.check.clone(),
         digest: repro.digest.clone().unwrap_or_else(|| NO_DIGEST.to_owned()),
         build: repro.build.clone().unwrap_or_default(),
         edited,
     });
-    let (bug, only) = (
-        repro.and_then(|repro| repro.bug.clone()),
-        repro.map(check_filter).unwrap_or_default(),
-    );
     Ok(LoadedPlan {
         plan,
-        bug,
-        only,
-        judges,
         subject,
         origin,
     })
@@ -352,13 +345,13 @@ pub(crate) fn repro_section(plan: &Plan, origin: &ReproMetadata) -> Repro {
         subject: Some(origin.subject.clone()),
         bug: origin.bug.clone(),
         only: (!origin.only.is_unrestricted()).then(|| origin.only.selected().to_vec()),
-        checks: (origin.judges != CheckScope::default()).then(|| origin.judges.name().to_owned()),
+        checks: (origin.checks != CheckScope::default()).then(|| origin.checks.name().to_owned()),
         check: origin.check.clone(),
         digest: (!origin.digest.is_empty()).then(|| origin.digest.clone()),
         build: Some(origin.build.clone()),
         plan: None,
         branches: None,
-        strikes: None,
+        crash_points: None,
     }
 }
 
@@ -384,7 +377,7 @@ fn check_names(settings: &Settings) -> Result<(), SourceError> {
 }
 
 fn validate_check_filter(settings: &Settings) -> Result<(), SourceError> {
-    let scope = settings.judges.unwrap_or_default();
+    let scope = settings.checks.unwrap_or_default();
     let available: Vec<&str> = checks()
         .filter(|name| synod_core::run::is_check_enabled(name, scope, &CheckFilter::default()))
         .collect();

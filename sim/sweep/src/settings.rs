@@ -46,8 +46,8 @@ pub struct Settings {
     #[serde(default)]
     pub strategy: Option<Strategy>,
     /// The check scope. If `None`, a reproducer's own scope applies, or else all checks.
-    #[serde(default)]
-    pub judges: Option<CheckScope>,
+    #[serde(default, rename = "judges")]
+    pub checks: Option<CheckScope>,
     /// Each scenario's content hash at the start of the sweep, by name. Loading fails if a scenario
     /// no longer matches. An empty map disables the comparison.
     ///

@@ -80,8 +80,8 @@ pub struct ReproMetadata {
     #[serde(default, skip_serializing_if = "CheckFilter::is_unrestricted")]
     pub only: CheckFilter,
     /// The check scope (`--checks`).
-    #[serde(default)]
-    pub judges: CheckScope,
+    #[serde(default, rename = "judges")]
+    pub checks: CheckScope,
     /// The check that failed.
     pub check: Option<String>,
     /// The digest of the original run.
@@ -116,12 +116,6 @@ pub struct LoadedPlan {
     pub plan: Plan,
     /// The system under test that the file names, or `None` for the default.
     pub subject: Option<String>,
-    /// The injected bug that a reproducer names.
-    pub bug: Option<String>,
-    /// The check filter that a reproducer names.
-    pub only: CheckFilter,
-    /// The check scope that a reproducer names.
-    pub judges: Option<CheckScope>,
     /// The reproducer's metadata, or `None` if the file is an ordinary scenario.
     pub origin: Option<ReproMetadata>,
 }

@@ -220,9 +220,6 @@ impl PlanSource for ScriptedSource {
         Ok(LoadedPlan {
             plan,
             subject: None,
-            bug: None,
-            only: CheckFilter::default(),
-            judges: None,
             origin: None,
         })
     }

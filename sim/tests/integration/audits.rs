@@ -132,7 +132,7 @@ fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
 fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
     let settings = Settings {
         bug: Some("promise-omits-votes-in-flight".to_owned()),
-        judges: Some(CheckScope::Client),
+        checks: Some(CheckScope::Client),
         only: CheckFilter::only(["fencing-audit"]),
         ..Settings::default()
     };

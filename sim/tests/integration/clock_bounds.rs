@@ -43,10 +43,10 @@ fn clock_fault_that_the_bounds_cancel_does_not_count_as_planned() {
     let jump = Fault::on("clock-jump", r1()).with("by", 1000);
     let mut plan = samples::with(&[(100, 100, drift), (200, 0, jump)]);
     let both = ["clock-drift", "clock-jump"];
-    assert_eq!(planned_fault_kinds(&plan, Some(&BOUNDED), 0), both);
-    assert!(planned_fault_kinds(&plan, Some(&EXACT), 0).is_empty());
+    assert_eq!(planned_fault_kinds(&plan, &BOUNDED, 0), both);
+    assert!(planned_fault_kinds(&plan, &EXACT, 0).is_empty());
     plan.network.beyond_contract = true;
-    assert_eq!(planned_fault_kinds(&plan, Some(&EXACT), 0), both);
+    assert_eq!(planned_fault_kinds(&plan, &EXACT, 0), both);
 }
 
 #[test]

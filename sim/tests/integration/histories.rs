@@ -15,8 +15,12 @@ mod verdicts;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use synod_cli::check_history::{CheckHistoryArgs, FormatArg, InputArg, ModelArg, run};
+use synod_cli::check_history::{CheckHistoryArgs, FormatArg, InputArg, ModelArg};
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
+
+fn run(args: &CheckHistoryArgs) -> u8 {
+    synod_cli::check_history::run(args).expect("the arguments are valid")
+}
 
 fn args(file: &Path, model: ModelArg, input: InputArg) -> CheckHistoryArgs {
     CheckHistoryArgs {

@@ -4,7 +4,8 @@ use synod_check::checkers::filter::CheckFilter;
 use synod_sim::adapter::kit::frame::{pack, unpack};
 use synod_sim::builtin::abd::Abd;
 use synod_sim::prelude::*;
-use synod_sim::testing::{CheckScope, Settings, Tested, passes};
+use synod_cli::testing::{Tested, passes};
+use synod_sweep::settings::{CheckScope, Settings};
 use synod_sim::workload::{OperationSource, Simulated, Workload};
 
 use super::bank::{Bank, Bug, Customers};
@@ -122,7 +123,7 @@ fn bugs_of_the_built_in_engine_fail_the_replay_of_the_log() {
     ] {
         let settings = Settings {
             bug: Some(bug.to_owned()),
-            judges: Some(CheckScope::Client),
+            checks: Some(CheckScope::Client),
             only: CheckFilter::only(["log-replay"]),
             ..settings_for(Customers::<{ Bug::NONE }>)
         };

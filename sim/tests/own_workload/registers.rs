@@ -9,7 +9,7 @@ use std::time::UNIX_EPOCH;
 
 use synod_adapter::fact::value_hash;
 use synod_engine::membership::ClusterVersion;
-use synod_sim::testing::{allow_fresh_process, suite_passes};
+use synod_cli::testing::{allow_fresh_process, suite_passes};
 use synod_sim::workload::{CommandPosition, OperationSource, StreamingStateMachine, Workload};
 
 use super::{failure_with, settings_for};
@@ -170,7 +170,7 @@ macro_rules! cases {
 
 fn check(workload: impl Workload, test: &str, words: &[&str]) {
     let mut settings = settings_for(workload);
-    allow_fresh_process(test, &settings);
+    allow_fresh_process(test, settings.subject.as_deref());
     if words.is_empty() {
         settings.verify_ppm = 500_000;
         return suite_passes(".", 0..12, settings);

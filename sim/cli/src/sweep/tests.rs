@@ -234,6 +234,6 @@ fn sweep_and_replay_accept_checks_client() {
             Command::Replay(arguments) => arguments.run.settings(Vec::new()),
             other => panic!("{other:?}"),
         };
-        assert_eq!(run.judges, Some(CheckScope::Client));
+        assert_eq!(run.checks, Some(CheckScope::Client));
     }
 }

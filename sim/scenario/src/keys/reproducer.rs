@@ -172,7 +172,7 @@ pub static REPRO: Table = Table::new(
         /// event.
         ///
         /// Default: `[]`
-        "strikes": ValueKind::Tables(&STRIKE);
+        "strikes": ValueKind::Tables(&CRASH_POINT);
     },
 );
 
@@ -197,7 +197,7 @@ const CRASH_KINDS: [&str; CrashKind::ALL.len()] = {
     names
 };
 
-static STRIKE: Table = Table::new(
+static CRASH_POINT: Table = Table::new(
     "a key of an entry of `crash-points`",
     keys! {
         /// The number of events that are handled before the event with the crash.

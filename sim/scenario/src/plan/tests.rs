@@ -160,7 +160,7 @@ fn assert_round_trip(plan: &Plan) {
         digest: Some("00000000000000ff".into()),
         build: Some("a\"b".into()),
         branches: Some(Spanned::new(0..0, plan.branches.clone())),
-        strikes: Some(Spanned::new(0..0, plan.crash_points.clone())),
+        crash_points: Some(Spanned::new(0..0, plan.crash_points.clone())),
     };
     let repro = Repro {
         plan: Some(fingerprint(plan, &repro)),

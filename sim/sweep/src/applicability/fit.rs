@@ -92,7 +92,7 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
         }
     }
     let plan = draw(scenario, 0);
-    let can_affect = fault_can_affect(Some(subject), &plan);
+    let can_affect = fault_can_affect(subject, &plan);
     retain_random_faults(scenario, |form, fault| {
         form.missing_capability(subject).is_none()
             && can_affect(fault)

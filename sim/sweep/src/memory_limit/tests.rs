@@ -113,9 +113,6 @@ impl PlanSource for LeakySource {
                 ..samples::plan(3)
             },
             subject: None,
-            bug: None,
-            only: CheckFilter::default(),
-            judges: None,
             origin: None,
         })
     }

@@ -46,7 +46,7 @@ fn tracking_key_keeps_its_released_wording() {
     let mut info = info(&[], Seeds { start: 0, end: 9 }, None, None);
     info.settings.bug = Some("b".to_owned());
     info.settings.only = synod_check::checkers::filter::CheckFilter::only(["answers"]);
-    info.settings.judges = Some(CheckScope::Client);
+    info.settings.checks = Some(CheckScope::Client);
     assert_eq!(
         info.tracking_key(),
         "the mix with b planted, judged by answers alone, judged by what clients see, seeds 0..9"
@@ -67,7 +67,7 @@ fn checks_that_lack_instrumentation_are_listed() {
         ["agreement", "ghost", "durability", "answers"].map(lacks),
         [Some("facts"), Some("media"), Some("media"), None]
     );
-    info.settings.judges = Some(CheckScope::Client);
+    info.settings.checks = Some(CheckScope::Client);
     assert!(
         info.unavailable_checks().is_empty(),
         "white-box checks are disabled"

@@ -205,7 +205,7 @@ impl SelectedScenarios {
                 &draw_without_random_faults(scenario, 0),
                 subject_of(settings, scenario),
                 &settings.only,
-                settings.judges.unwrap_or_default(),
+                settings.checks.unwrap_or_default(),
             );
             selection.demands.insert(name(), requirements);
             selection.hashes.insert(name(), hash_of(loaded));

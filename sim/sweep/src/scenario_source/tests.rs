@@ -8,9 +8,9 @@ use crate::settings::{Artifacts, Job};
 
 #[test]
 fn unknown_and_unavailable_checks_are_rejected() {
-    let refused = |judges, name: &str| {
+    let refused = |checks, name: &str| {
         validate_check_filter(&Settings {
-            judges: Some(judges),
+            checks: Some(checks),
             only: CheckFilter::only([name]),
             ..Settings::default()
         })
@@ -45,20 +45,19 @@ fn reproducer_records_its_check_scope() {
         .plan;
     let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("repro.toml");
-    for judges in [CheckScope::Client, CheckScope::All] {
+    for checks in [CheckScope::Client, CheckScope::All] {
         let own = ReproMetadata {
             subject: default_subject().to_owned(),
-            judges,
+            checks,
             ..ReproMetadata::default()
         };
         std::fs::write(&file, source.write_reproducer(&plan, &own)).expect("the write succeeds");
         let target = Target::Repro(file.display().to_string());
         let mut source = open(&Settings::default()).expect("default settings are valid");
         let planned = source.load_plan(&target).expect("the file is valid");
-        assert_eq!(planned.judges.unwrap_or_default(), judges);
         assert_eq!(
-            planned.origin.expect("a reproducer has metadata").judges,
-            judges
+            planned.origin.expect("a reproducer has metadata").checks,
+            checks
         );
     }
     let text = std::fs::read_to_string(&file).expect("the read succeeds");
