@@ -1,7 +1,7 @@
 //! The outputs of a replica's step: typed messages, replies and disk writes, each list in order.
 //! The [`node`](crate::node) turns them into bytes and file operations.
 
-use crate::ids::{Ballot, ClientAddr, Lsn, NodeId, Slot};
+use crate::ids::{Ballot, ClientAddr, NodeId};
 use crate::io::Halt;
 use crate::message::{Message, Outcome, Reply, RequestId};
 use crate::record::Record;
@@ -16,15 +16,6 @@ pub enum Destination {
     Peers,
 }
 
-/// Describes records that repeat the current state of all uncommitted slots, for log cleaning.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LogRewrite {
-    /// The first slot that was rewritten.
-    pub from: Slot,
-    /// The last of the records. Once it is durable, earlier records of those slots are obsolete.
-    pub last: Lsn,
-}
-
 /// The outputs of a step. The node drains them after each step and reuses the vectors.
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
@@ -35,8 +26,6 @@ pub struct Effects {
     /// Records to append to the log, oldest first. Each takes the next [`Lsn`], starting from 1 at
     /// startup.
     pub records: Vec<Record>,
-    /// Never set: the node's store copies the uncommitted slots by itself.
-    pub rewritten: Option<LogRewrite>,
     /// A promise to make durable. It supersedes an earlier promise whose write has not started.
     pub promise: Option<Ballot>,
     /// A snapshot to make durable. It replaces an earlier snapshot that is not durable yet.

@@ -110,11 +110,11 @@
 //! | the replicated state | [`state_machine`], [`streaming`] for a large one, [`persistent`] for one on disk, and [`key_value`] as a ready-made one |
 //! | writing a client | [`client`], [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`], and [`offline`] for the files of a stopped replica |
-//! | the protocol | [`replica`], [`roles`], [`control`] |
+//! | the protocol | [`replica`] |
 //! | testing | [`probe`], [`fact`], [`bugs`] |
 //!
 //! A node wraps a [`Replica`](replica::Replica), which handles typed messages and log records. The
-//! replica is composed of [`roles`], following the decomposition of IronRSL.
+//! replica is composed of roles, following the decomposition of IronRSL.
 
 #![deny(clippy::float_arithmetic)]
 
@@ -126,8 +126,10 @@ pub mod codec;
 pub mod command;
 pub mod config;
 pub mod contract;
+#[doc(hidden)]
 pub mod control;
 pub mod drift;
+#[doc(hidden)]
 pub mod effects;
 pub mod fact;
 mod hash;
@@ -144,19 +146,23 @@ pub mod node;
 pub mod notification;
 pub mod offline;
 pub mod options;
-pub mod outbox;
+mod outbox;
 pub mod persistent;
 pub mod probe;
-pub mod quorum;
+mod quorum;
 pub mod read;
+#[doc(hidden)]
 pub mod record;
+#[doc(hidden)]
 pub mod recovered;
 pub mod replica;
+#[doc(hidden)]
 pub mod rng;
+#[doc(hidden)]
 pub mod roles;
-pub mod slots;
+mod slots;
 pub mod snapshot;
-pub mod sorted;
+mod sorted;
 pub mod state_machine;
 pub mod status;
 pub mod streaming;

@@ -111,34 +111,13 @@ pub fn form_new_cluster<M: StreamingStateMachine>(
     replica.write_new_cluster(cluster, target)
 }
 
-/// Writes the data directory of a new cluster with one member, whose state is `machine`. This
+/// Writes the data directory of a new cluster with one member, whose state is `machine` at `version`. This
 /// restores a backup. The cluster has no sessions, and its log starts at `applied_below`, or at slot
 /// 1 if that is 0. Returns the member's configuration, which has the limit `sessions`.
 ///
 /// # Errors
-/// If the target is not empty or cannot be written.
-pub fn restore_cluster<M: StreamingStateMachine>(
-    machine: M,
-    applied_below: Slot,
-    cluster: ClusterId,
-    sessions: u32,
-    target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
-) -> Result<Config, OfflineError> {
-    restore_cluster_at(
-        MachineVersion::FIRST,
-        machine,
-        applied_below,
-        cluster,
-        sessions,
-        target,
-    )
-}
-
-/// Like [`restore_cluster`], for a state that has been raised to the machine version `version`.
-///
-/// # Errors
 /// If this build lacks `version`, or the target is not empty or cannot be written.
-pub fn restore_cluster_at<M: StreamingStateMachine>(
+pub fn restore_cluster<M: StreamingStateMachine>(
     version: MachineVersion,
     machine: M,
     applied_below: Slot,

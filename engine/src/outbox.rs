@@ -89,7 +89,6 @@ impl Hash for DiskStallTracker {
 
 impl Outbox {
     /// Creates an empty outbox for a replica whose durable promise is `promise`.
-    #[must_use]
     pub fn new(promise: Ballot) -> Self {
         Self {
             promise,
@@ -109,38 +108,32 @@ impl Outbox {
     }
 
     /// The highest durable promise.
-    #[must_use]
     pub const fn promise(&self) -> Ballot {
         self.promise
     }
 
     /// Whether the durable promise is at least `ballot`.
-    #[must_use]
     pub fn is_promise_durable(&self, ballot: Ballot) -> bool {
         ballot <= self.promise
     }
 
     /// Whether the record `lsn` is durable.
-    #[must_use]
     pub fn is_record_durable(&self, lsn: Lsn) -> bool {
         lsn <= self.durable
     }
 
     /// Whether the unsynced records and the actions that wait for a promise number at least
     /// `backlog`.
-    #[must_use]
     pub fn has_backlog_of(&self, backlog: usize) -> bool {
         self.unsynced_records() as usize + self.after_promise.len() >= backlog
     }
 
     /// The number of records that are appended but not durable yet.
-    #[must_use]
     pub const fn unsynced_records(&self) -> u64 {
         self.appended.0 - self.durable.0
     }
 
     /// Whether an action waits for a promise to become durable.
-    #[must_use]
     pub fn awaits_promise(&self) -> bool {
         !self.after_promise.is_empty()
     }
@@ -288,13 +281,11 @@ impl Outbox {
     }
 
     /// The number of queued actions and acknowledgements.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.after_promise.len() + self.acks.len()
     }
 
     /// Whether no action or acknowledgement is queued.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -14,13 +14,11 @@ pub struct Quorum {
 
 impl Quorum {
     /// Returns majority quorums of the replicas `0..nodes`. `nodes` must be at most 63.
-    #[must_use]
     pub fn majority(nodes: u8) -> Self {
         Self::majority_of((0..nodes).map(NodeId).collect())
     }
 
     /// Returns majority quorums of `voters`.
-    #[must_use]
     pub const fn majority_of(voters: NodeSet) -> Self {
         Self {
             members: voters,
@@ -29,7 +27,6 @@ impl Quorum {
     }
 
     /// Whether `by` contains a quorum. Replicas that are not members are ignored.
-    #[must_use]
     #[inline]
     pub const fn is_reached(&self, by: NodeSet) -> bool {
         NodeSet(by.0 & self.members.0).len() >= self.size
@@ -37,7 +34,6 @@ impl Quorum {
 
     /// The number of members in a quorum. Only messages and injected bugs use this; the protocol
     /// uses [`is_reached`](Self::is_reached).
-    #[must_use]
     pub const fn size(&self) -> usize {
         self.size
     }

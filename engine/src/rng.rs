@@ -17,7 +17,6 @@ impl Hash for TimeoutRng {
 
 impl TimeoutRng {
     /// Creates a generator from a boot's entropy.
-    #[must_use]
     pub fn new(entropy: [u8; 32]) -> Self {
         let words = entropy.as_chunks::<8>().0;
         Self(words.iter().fold(0, |seed: u64, word| {

@@ -24,7 +24,6 @@ pub struct SlotVec<T> {
 
 impl<T: Clone> SlotVec<T> {
     /// Creates an empty vector whose first item will have the slot `first`.
-    #[must_use]
     pub const fn starting_at(first: Slot) -> Self {
         Self {
             first,
@@ -35,19 +34,16 @@ impl<T: Clone> SlotVec<T> {
     }
 
     /// Returns the slot of the first item, or of the next item if the vector is empty.
-    #[must_use]
     pub const fn first(&self) -> Slot {
         self.first
     }
 
     /// Returns the slot after the last item.
-    #[must_use]
     pub const fn end(&self) -> Slot {
         Slot(self.base.0 + self.length as u64)
     }
 
     /// Returns the item at `slot`, if that slot is in the range.
-    #[must_use]
     pub fn get(&self, slot: Slot) -> Option<&T> {
         if slot < self.first {
             return None;

@@ -48,7 +48,6 @@ impl<K, T> Default for SortedDeque<K, T> {
 
 impl<K, T> SortedDeque<K, T> {
     /// Creates an empty map.
-    #[must_use]
     pub const fn new() -> Self {
         Self {
             entries: VecDeque::new(),
@@ -56,13 +55,11 @@ impl<K, T> SortedDeque<K, T> {
     }
 
     /// Returns the number of entries.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
     /// Whether the map has no entries.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -75,7 +72,6 @@ impl<K, T> SortedDeque<K, T> {
 
 impl<K: Key, T> SortedDeque<K, T> {
     /// Returns the value of `key`.
-    #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
         let at = self.find(key).ok()?;
         self.entries.get(at).map(|(_, value)| value)
@@ -129,7 +125,6 @@ impl<K: Key, T> SortedDeque<K, T> {
     }
 
     /// Returns the entry with the lowest key.
-    #[must_use]
     pub fn first(&self) -> Option<(K, &T)> {
         self.entries.front().map(|(key, value)| (*key, value))
     }
@@ -140,7 +135,6 @@ impl<K: Key, T> SortedDeque<K, T> {
     }
 
     /// Returns the entry with the highest key.
-    #[must_use]
     pub fn last(&self) -> Option<(K, &T)> {
         self.entries.back().map(|(key, value)| (*key, value))
     }

@@ -63,23 +63,7 @@ pub enum SweepPart<'a> {
     Without(&'a [String]),
 }
 
-/// Renders the summary of a whole sweep as `junit.xml`.
-pub fn summary(summary: &Summary, again: &ReplayCommand) -> String {
-    summary_of(summary, again, SweepPart::Whole)
-}
-
-/// Renders the summary of part of a sweep as `junit.xml`.
-pub fn summary_of(summary: &Summary, again: &ReplayCommand, part: SweepPart<'_>) -> String {
-    render(
-        summary,
-        &SweepVerdict::of(summary),
-        &RunSeries::default(),
-        again,
-        part,
-    )
-}
-
-/// Like [`summary_of`], with the verdict given. `series` supplies each scenario's own message and
+/// Renders the summary of `part` of a sweep as `junit.xml`. `series` supplies each scenario's own message and
 /// seed for a failure that several scenarios share.
 pub fn render(
     summary: &Summary,
@@ -249,6 +233,13 @@ fn outcome<'a>(
         })
         .collect();
     Some((element, first, text))
+}
+
+/// Renders a whole sweep that has no other verdict than that of its runs.
+#[cfg(test)]
+pub(crate) fn summary(summary: &Summary, again: &ReplayCommand) -> String {
+    let (verdict, series) = (SweepVerdict::of(summary), RunSeries::default());
+    render(summary, &verdict, &series, again, SweepPart::Whole)
 }
 
 #[cfg(test)]

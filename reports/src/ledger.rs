@@ -14,9 +14,9 @@ pub(crate) use self::notes::{notes, unrun};
 use crate::Family;
 use crate::fault_entry::FaultEntry;
 use crate::summary::{
-    CHECK_ACTIVITY_ONE_IN, ScenarioRequirements, ScenarioTotals, Summary, SweepOutcome,
-    VACUITY_RUNS_MIN, Vacuity,
+    CHECK_ACTIVITY_ONE_IN, ScenarioRequirements, ScenarioTotals, Summary, VACUITY_RUNS_MIN, Vacuity,
 };
+use crate::verdict::Status;
 
 /// In the default suite, a gap in fewer runs of a scenario is usually chance. It counts as unmet only
 /// if these runs are a quarter of the sweep.
@@ -108,7 +108,7 @@ pub(crate) fn account(
 ) {
     let is_complete = matches!(
         summary.ending(),
-        SweepOutcome::Passed | SweepOutcome::Inconclusive | SweepOutcome::Vacuous
+        Status::Passed | Status::Inconclusive | Status::Vacuous
     );
     let mut requests = of_command(summary, asked);
     requests.extend(of_scenarios(summary, asked, demands));

@@ -10,7 +10,8 @@
 //!
 //! use synod_reports::line::ResultLine;
 //! use synod_reports::record::{RunRecord, Verdict};
-//! use synod_reports::summary::{ResourceUsage, SweepOutcome};
+//! use synod_reports::summary::ResourceUsage;
+//! use synod_reports::verdict::Status;
 //! use synod_reports::tally::Tally;
 //!
 //! let mut tally = Tally::new();
@@ -20,7 +21,7 @@
 //!     tally.add(&ResultLine::new(record));
 //! }
 //! let summary = tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
-//! assert_eq!(summary.ending(), SweepOutcome::Failed);
+//! assert_eq!(summary.ending(), Status::Failed);
 //! assert_eq!((summary.failures.len(), summary.failures[0].count), (1, 2));
 //!
 //! let markdown = synod_reports::markdown::summary(&summary, "the example");

@@ -11,7 +11,7 @@ use crate::latency::LatencyPercentiles;
 use crate::ledger::Request;
 use crate::record::{Costs, Deliveries, Operations, Verdict};
 use crate::typical_latency::TypicalLatency;
-use crate::verdict::{Reason, Status, SweepVerdict};
+use crate::verdict::{Status, SweepVerdict};
 
 /// The version of `summary.json`, `run.json` and `results.jsonl`.
 pub const FORMAT: u32 = 1;
@@ -252,37 +252,6 @@ impl ResourceUsage {
     }
 }
 
-/// The overall result of a sweep. The first variant that applies is used.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum SweepOutcome {
-    /// Two executions of a run differed.
-    Nondeterministic,
-    /// A run failed, and the failure is not known.
-    Failed,
-    /// The sweep was interrupted.
-    Interrupted,
-    /// There were no runs or only excused ones, or something required was not exercised.
-    Vacuous,
-    /// A run was inconclusive, or a named scenario had no run.
-    Inconclusive,
-    /// No run had an unknown failure, and none of the above applies.
-    Passed,
-}
-
-impl SweepOutcome {
-    /// Returns the result's name in lower case.
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Nondeterministic => "nondeterministic",
-            Self::Failed => "failed",
-            Self::Interrupted => "interrupted",
-            Self::Vacuous => "vacuous",
-            Self::Inconclusive => "inconclusive",
-            Self::Passed => "passed",
-        }
-    }
-}
-
 /// The totals of a sweep.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -429,18 +398,13 @@ impl Summary {
     }
 
     /// Returns the result of the runs alone. [`SweepVerdict`] also covers the rest of a sweep.
-    pub fn ending(&self) -> SweepOutcome {
-        let outcome = |reason: &Reason| match reason.kind.status() {
-            // A run in which the simulator panicked also counts as a failed run.
-            Status::Broken | Status::Passed => None,
-            Status::Nondeterministic => Some(SweepOutcome::Nondeterministic),
-            Status::Failed => Some(SweepOutcome::Failed),
-            Status::Incomplete | Status::Interrupted => Some(SweepOutcome::Interrupted),
-            Status::Vacuous => Some(SweepOutcome::Vacuous),
-            Status::Inconclusive => Some(SweepOutcome::Inconclusive),
-        };
-        let worst = SweepVerdict::of(self).reasons().iter().find_map(outcome);
-        worst.unwrap_or(SweepOutcome::Passed)
+    pub fn ending(&self) -> Status {
+        let verdict = SweepVerdict::of(self);
+        let mut statuses = verdict.reasons().iter().map(|it| it.kind.status());
+        // A run in which the simulator panicked also counts as a failed run.
+        statuses
+            .find(|it| *it != Status::Broken)
+            .unwrap_or(Status::Passed)
     }
 
     /// Returns the runs per CPU minute, or `None` if no CPU time was measured.

@@ -153,11 +153,6 @@ impl Tally {
         self.verdicts.failed() + self.verdicts.nondeterministic - known
     }
 
-    /// Returns the number of runs added.
-    pub const fn runs(&self) -> u64 {
-        self.runs
-    }
-
     /// Returns the distinct failures, in order of first occurrence.
     pub fn failures(&self) -> &[Failure] {
         &self.failures

@@ -55,29 +55,6 @@ impl TrackEntry {
         }
     }
 
-    /// Parses one entry per line, skipping blank lines.
-    ///
-    /// # Errors
-    /// Returns the line number and the parse error of the first invalid line.
-    pub fn read(text: &str) -> Result<Vec<Self>, String> {
-        let lines = text.lines().zip(1..);
-        lines
-            .filter(|(line, _)| !line.trim().is_empty())
-            .map(|(line, number)| {
-                serde_json::from_str(line).map_err(|error| format!("line {number}: {error}"))
-            })
-            .collect()
-    }
-
-    /// Returns the baseline for this entry: the last of `lines` for the same sweep at another
-    /// commit.
-    pub fn baseline<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
-        let is_before = |line: &&Self| {
-            line.what == self.what && line.runs == self.runs && line.commit != self.commit
-        };
-        lines.iter().rev().find(is_before)
-    }
-
     /// Describes each metric that differs from `before` by more than `bound_ppm` parts per million.
     pub fn drift(&self, before: &Self, bound_ppm: u32) -> Vec<String> {
         let costs = [before, self].map(|mark| mark.costs.per_operation());
@@ -100,14 +77,6 @@ impl TrackEntry {
             })
         });
         changed.collect()
-    }
-
-    /// Serialises the entry as JSON with a trailing newline.
-    ///
-    /// # Panics
-    /// Never: an entry is plain data.
-    pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("plain data") + "\n"
     }
 }
 
@@ -165,25 +134,5 @@ mod tests {
         let mut syncs = mark("c", 1000);
         syncs.costs.syncs = 7;
         assert_eq!(syncs.drift(&before, 50_000).len(), 1, "a rise from zero");
-    }
-
-    #[test]
-    fn baseline_is_the_same_sweep_at_the_last_other_commit() {
-        let mut other = mark("d", 1);
-        other.what = "another".to_owned();
-        let lines = [mark("a", 1), mark("b", 2), other, mark("c", 3)];
-        let text: String = lines.iter().map(TrackEntry::to_json).collect();
-        let read = TrackEntry::read(&format!("{text}\n")).expect("lines");
-        assert_eq!(read, lines);
-        let now = mark("c", 9);
-        assert_eq!(now.baseline(&read).map(|line| &line.commit[..]), Some("b"));
-        let mut short = mark("e", 9);
-        short.runs = 9;
-        assert_eq!(short.baseline(&read), None);
-        assert!(
-            TrackEntry::read("{}")
-                .expect_err("the line is invalid")
-                .starts_with("line 1: ")
-        );
     }
 }

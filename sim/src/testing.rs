@@ -22,7 +22,13 @@ pub struct Settings {
 
 impl Settings {
     fn into_sweep(self) -> synod_sweep::settings::Settings {
-        synod_sweep::settings::Settings { subject: self.subject, bug: self.bug, set: self.set, checks: self.judges, ..Default::default() }
+        synod_sweep::settings::Settings {
+            subject: self.subject,
+            bug: self.bug,
+            set: self.set,
+            checks: self.judges,
+            ..Default::default()
+        }
     }
 }
 

@@ -108,7 +108,6 @@ struct Cluster {
 ///
 /// # Panics
 /// If the cluster becomes idle before every command has a reply.
-#[must_use]
 pub fn run(workload: &Workload) -> Counts {
     let hosts = (0..NODES).map(|node| Host::formatted(workload.config(NodeId(node))));
     Cluster::booted(hosts.collect(), workload).serve(workload)
@@ -122,7 +121,6 @@ pub struct Log {
 
 impl Log {
     /// Builds the log by running [`Workload::saturating`] with this many commands.
-    #[must_use]
     pub fn of(commands: u64) -> Self {
         let workload = Workload::saturating(commands);
         let config = Config {
@@ -138,7 +136,6 @@ impl Log {
     }
 
     /// Returns the total size of the files in bytes.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         self.files.0.values().map(|file| file.len() as u64).sum()
     }

@@ -32,7 +32,6 @@ pub struct Clients {
 
 impl Clients {
     /// Creates the clients, without sessions.
-    #[must_use]
     pub fn new(workload: &Workload) -> Self {
         let operation = |key: usize| {
             let mut bytes = Vec::new();
@@ -98,7 +97,6 @@ impl Clients {
     }
 
     /// Returns the number of completed commands.
-    #[must_use]
     pub const fn answered(&self) -> u64 {
         self.answered
     }

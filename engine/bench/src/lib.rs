@@ -31,7 +31,6 @@ pub struct Workload {
 
 impl Workload {
     /// Returns a saturating load: 64 clients with 16 outstanding commands each.
-    #[must_use]
     pub const fn saturating(commands: u64) -> Self {
         Self {
             window: 100,
@@ -42,7 +41,6 @@ impl Workload {
     }
 
     /// Returns the load of one client that waits for each reply, so each command takes one slot.
-    #[must_use]
     pub const fn sequential(commands: u64) -> Self {
         Self {
             window: 1,

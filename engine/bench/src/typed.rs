@@ -33,7 +33,6 @@ struct Cluster {
 ///
 /// # Panics
 /// If the cluster becomes idle before every command has a reply.
-#[must_use]
 pub fn run(workload: &Workload) -> Counts {
     let clients = Clients::new(workload);
     let now = Now {

@@ -131,7 +131,6 @@ pub struct PendingWrites {
 
 impl PendingWrites {
     /// Returns whether any appended record is not yet durable.
-    #[must_use]
     pub const fn has_records(&self) -> bool {
         self.logged < self.appended
     }
@@ -162,7 +161,6 @@ const MAX_IN_FLIGHT: usize = 200;
 
 impl Cluster {
     /// Creates a cluster of replicas with empty disks.
-    #[must_use]
     pub fn new(setup: Arc<ClusterConfig>) -> Self {
         let nodes = usize::from(setup.nodes);
         let now = Now {
@@ -219,7 +217,6 @@ impl Cluster {
 
     /// Returns the number of client requests so far and the highest promised round of an era. The search does
     /// not archive states in which either is large.
-    #[must_use]
     pub fn size(&self) -> (u64, u64) {
         let rounds = self
             .observed
@@ -229,7 +226,6 @@ impl Cluster {
     }
 
     /// Returns the node with the earliest deadline among those in the bit set `of`.
-    #[must_use]
     pub fn next_deadline(&self, of: u32) -> Option<NodeId> {
         self.nodes()
             .filter(|node| of >> node.0 & 1 == 1)
@@ -477,7 +473,6 @@ impl Cluster {
     }
 
     /// Returns whether a message could still affect its recipient, assuming a correct engine.
-    #[must_use]
     pub fn is_useful(&self, flight: &InFlightMessage) -> bool {
         let to = &self.observed[usize::from(flight.to.0)];
         let is_active = |ballot: Ballot| {
@@ -518,7 +513,6 @@ impl Cluster {
 
     /// Returns the bit set of peers whose last promise page has reached this candidate or is in
     /// flight to it.
-    #[must_use]
     pub fn available_promises(&self, node: NodeId) -> u32 {
         let seen = &self.observed[usize::from(node.0)];
         let mut from = seen.promisers;

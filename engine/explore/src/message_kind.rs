@@ -6,7 +6,6 @@ use synod_engine::message::Message;
 pub const MESSAGE_KINDS: usize = 17;
 
 /// Returns the kind of a message, as an index less than [`MESSAGE_KINDS`].
-#[must_use]
 pub fn message_kind(message: &Message) -> usize {
     match message {
         Message::Canvass { .. } => 0,
@@ -41,7 +40,6 @@ pub const CATCH_UP: usize = 15;
 pub const CATCH_UP_REPLY: usize = 16;
 
 /// Returns the category of a message, or `None` if coverage features ignore the message.
-#[must_use]
 pub fn category(message: &Message) -> Option<MessageCategory> {
     match message {
         Message::Prepare { .. } => Some(MessageCategory::Prepare),
@@ -70,13 +68,11 @@ pub enum MessageCategory {
 
 /// Returns whether a message has little effect. Such messages are dropped first when the network is
 /// full.
-#[must_use]
 pub fn is_low_priority(message: &Message) -> bool {
     matches!(message_kind(message), 0..=2 | 11 | 13 | 14 | CATCH_UP)
 }
 
 /// Returns whether `old` carries no information beyond `new`, so that `new` can replace it.
-#[must_use]
 pub fn supersedes(new: &Message, old: &Message) -> bool {
     match (new, old) {
         (

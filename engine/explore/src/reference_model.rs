@@ -30,7 +30,6 @@ pub struct AcceptRecord {
 
 impl AcceptRecord {
     /// Returns the record of an accept that is not lost.
-    #[must_use]
     pub fn new(slot: Slot, acceptor: NodeId, ballot: Ballot, value: &Value) -> Self {
         Self {
             slot: slot.0,
@@ -63,14 +62,12 @@ pub struct ReferenceModel {
 }
 
 /// Returns the 64-bit hash that identifies a value.
-#[must_use]
 pub fn digest(bytes: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(bytes)
 }
 
 impl ReferenceModel {
     /// Creates an empty model of a cluster with this many founders.
-    #[must_use]
     pub fn new(founders: u8) -> Self {
         let founding = ChosenEra {
             first_slot: None,
@@ -136,18 +133,6 @@ impl ReferenceModel {
         }
     }
 
-    /// Returns the digest of the value committed in `slot`, if any replica has committed one.
-    #[must_use]
-    pub fn committed(&self, slot: u64) -> Option<u64> {
-        *self.taken.get(usize::try_from(slot).ok()?)?
-    }
-
-    /// Returns one more than the highest slot that any replica has committed.
-    #[must_use]
-    pub const fn slots(&self) -> usize {
-        self.taken.len()
-    }
-
     /// Records that `node` committed `value` in `slot`.
     ///
     /// # Errors
@@ -168,7 +153,6 @@ impl ReferenceModel {
     }
 
     /// Returns whether every accept of `value` in `slot` has a ballot higher than `ballot`.
-    #[must_use]
     pub fn is_accepted_only_above(&self, ballot: Ballot, slot: u64, value: u64) -> bool {
         let same = |cast: &&AcceptRecord| cast.slot == slot && cast.value == value;
         self.accepts
@@ -178,7 +162,6 @@ impl ReferenceModel {
     }
 
     /// Returns whether a quorum accepted `value` in `slot` at one ballot. `None` matches any value.
-    #[must_use]
     pub fn is_chosen(&self, slot: u64, value: Option<u64>) -> bool {
         self.accepts.iter().any(|cast| {
             cast.slot == slot

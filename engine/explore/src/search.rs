@@ -79,7 +79,6 @@ pub struct Search {
 
 impl Search {
     /// Creates a search whose archive holds only the initial state.
-    #[must_use]
     pub fn new(setup: ClusterConfig, strategy: Strategy, seed: u64) -> Self {
         let setup = Arc::new(setup);
         let beginning = Feature { class: 0, index: 0 };
@@ -99,7 +98,6 @@ impl Search {
     }
 
     /// Returns the number of steps taken so far.
-    #[must_use]
     pub const fn steps(&self) -> u64 {
         self.steps
     }

@@ -125,7 +125,6 @@ pub struct Outcome {
 }
 
 /// Replays a schedule from the initial state, stopping at the first violation.
-#[must_use]
 pub fn replay(setup: &ClusterConfig, actions: &[Action]) -> Outcome {
     let names: Vec<Step> = actions.iter().map(|action| Step::Exact(*action)).collect();
     run_steps(setup, &names).0
@@ -178,7 +177,6 @@ fn run_steps(setup: &ClusterConfig, steps: &[Step]) -> (Outcome, Vec<StableActio
 
 /// Removes actions from a failing schedule while it still causes the same kind of violation. Uses
 /// delta debugging (Zeller and Hildebrandt, 2002), down to single actions.
-#[must_use]
 pub fn shrink(setup: &ClusterConfig, found: &Counterexample) -> Counterexample {
     let same = |other: &Violation| other.check() == found.violation.check();
     let exact: Vec<Step> = found

@@ -43,7 +43,6 @@ pub enum Violation {
 
 impl Violation {
     /// Returns the name of the failed check or assertion, which shrinking preserves.
-    #[must_use]
     pub fn check(&self) -> &str {
         use Violation::*;
         match self {

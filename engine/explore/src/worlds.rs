@@ -84,7 +84,6 @@ pub fn search(
 }
 
 /// Returns every reachable combination of committed values in a world of three replicas.
-#[must_use]
 pub fn reachable_commits(plan: SearchConfig) -> BTreeSet<CommittedValues> {
     let mut search = BreadthFirstSearch::<3>::new(plan);
     search.run(&mut |_| true);

@@ -7,7 +7,7 @@ mod rescue;
 use std::path::Path;
 
 use synod_engine::membership::{ClusterVersion, MachineVersion};
-use synod_engine::offline::{Gaps, OfflineError, StoredReplica, restore_cluster_at};
+use synod_engine::offline::{Gaps, OfflineError, StoredReplica, restore_cluster};
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::{DiskError, DiskOp};
 
@@ -77,7 +77,7 @@ pub fn restore<M: StreamingStateMachine>(
     let files = Files::new(DataDir::create(dir)?);
     let applied = synod_engine::ids::Slot(info.applied_index);
     with_files(&files, |perform| {
-        restore_cluster_at(
+        restore_cluster(
             MachineVersion(info.machine_version),
             state,
             applied,

@@ -5,7 +5,6 @@ use crate::ids::Lsn;
 
 impl Outbox {
     /// Whether no record has been appended since startup.
-    #[must_use]
     pub fn has_appended_nothing(&self) -> bool {
         self.appended == Lsn(0)
     }

@@ -61,7 +61,6 @@ fn record_bytes(value: &Value) -> u64 {
 
 impl Acceptor {
     /// Restores an acceptor from disk. The promise is raised to the highest ballot in `votes`.
-    #[must_use]
     pub fn recover(promised: Ballot, votes: SortedDeque<Slot, AcceptedValue>) -> Self {
         let promised = votes
             .iter()
@@ -79,7 +78,6 @@ impl Acceptor {
     }
 
     /// The highest promised ballot, which may not be durable yet.
-    #[must_use]
     pub const fn promised(&self) -> Ballot {
         self.promised
     }
@@ -173,19 +171,16 @@ impl Acceptor {
     }
 
     /// The accept in `slot`.
-    #[must_use]
     pub fn accepted(&self, slot: Slot) -> Option<&AcceptedValue> {
         self.accepts.get(slot)
     }
 
     /// The lowest slot with an accept.
-    #[must_use]
     pub fn first_accepted_slot(&self) -> Option<Slot> {
         self.accepts.first().map(|(slot, _)| slot)
     }
 
     /// The slot after the highest accept, or slot 0 if there is no accept.
-    #[must_use]
     pub fn end(&self) -> Slot {
         self.accepts.last().map_or(Slot(0), |(slot, _)| slot.next())
     }

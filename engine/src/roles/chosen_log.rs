@@ -60,7 +60,6 @@ pub struct ChosenLog {
 impl ChosenLog {
     /// Creates an empty log. The catch-up timeout starts at `least`, and grows to at most 8 times
     /// that or `slowest`, whichever is longer.
-    #[must_use]
     pub fn new(least: Span, slowest: Span) -> Self {
         Self {
             chosen: SlotVec::starting_at(Slot(0)),
@@ -72,7 +71,6 @@ impl ChosenLog {
     }
 
     /// The first stored slot. Earlier slots have been compacted.
-    #[must_use]
     pub const fn first(&self) -> Slot {
         self.chosen.first()
     }
@@ -102,7 +100,6 @@ impl ChosenLog {
     }
 
     /// The peer that has the request in flight.
-    #[must_use]
     pub fn source(&self) -> Option<NodeId> {
         self.fetch().map(|fetch| fetch.source)
     }
@@ -193,20 +190,17 @@ impl ChosenLog {
     }
 
     /// Whether the request in flight went to `source` and starts at slot `from`.
-    #[must_use]
     pub fn awaits(&self, source: NodeId, from: Slot) -> bool {
         let asked = self.fetch().map(|fetch| (fetch.source, fetch.from));
         asked == Some((source, from))
     }
 
     /// The slot after the last stored value.
-    #[must_use]
     pub const fn end(&self) -> Slot {
         self.chosen.end()
     }
 
     /// The value of `slot`, if it is committed and not compacted.
-    #[must_use]
     pub fn get(&self, slot: Slot) -> Option<&Value> {
         self.chosen.get(slot)
     }
@@ -225,14 +219,12 @@ impl ChosenLog {
     }
 
     /// The highest commit index known, whether of this replica or reported by a peer.
-    #[must_use]
     pub fn target(&self) -> Slot {
         self.missing.map_or(self.end(), |missing| missing.below)
     }
 
     /// Returns the values from slot `from` on that fit in `bytes`. The first value is always
     /// included.
-    #[must_use]
     pub fn page(&self, from: Slot, bytes: u32) -> Vec<Value> {
         let mut left = u64::from(bytes);
         let mut page = Vec::new();
@@ -311,7 +303,6 @@ impl ChosenLog {
     }
 
     /// When the request in flight times out.
-    #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
         self.fetch().map(|fetch| fetch.again_at)
     }

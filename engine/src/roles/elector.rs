@@ -88,7 +88,6 @@ pub struct Elector {
 
 impl Elector {
     /// Creates a follower without a leader. `timeout` is the minimum and maximum election timeout.
-    #[must_use]
     pub fn new(
         me: NodeId,
         nodes: u8,
@@ -113,13 +112,11 @@ impl Elector {
     }
 
     /// The election state.
-    #[must_use]
     pub const fn state(&self) -> ElectionState {
         self.stand
     }
 
     /// The ballot at which this replica leads, if it is the leader.
-    #[must_use]
     pub const fn leads(&self) -> Option<Ballot> {
         match self.stand {
             ElectionState::Leading(ballot) => Some(ballot),
@@ -128,19 +125,16 @@ impl Elector {
     }
 
     /// The current leader, which may be this replica. Clients get it as a hint.
-    #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.leads().or(self.leader).map(|ballot| ballot.node)
     }
 
     /// The ballot of the current leader, which may be this replica.
-    #[must_use]
     pub const fn followed(&self) -> Option<Ballot> {
         self.leader
     }
 
     /// When the election timer expires.
-    #[must_use]
     pub const fn deadline(&self) -> Mono {
         self.wake_at
     }
@@ -205,7 +199,6 @@ impl Elector {
     /// Whether this replica has not replied to its leader for half of the minimum election timeout.
     /// Replying to the next message is then early enough for any leader whose link delivers a
     /// message within that timeout.
-    #[must_use]
     pub fn is_silent(&self, now: Mono) -> bool {
         (now - self.replied_at).0 > self.timeout.0.0 / 2
     }
@@ -337,7 +330,6 @@ impl Elector {
     }
 
     /// The time since phase 1 started or last made progress, if this replica is a candidate.
-    #[must_use]
     pub fn time_since_progress(&self, now: Mono) -> Option<Span> {
         matches!(self.stand, ElectionState::Campaigning(_)).then(|| now - self.heard_at)
     }

@@ -199,7 +199,6 @@ pub struct Executor<M> {
 
 impl<M> Executor<M> {
     /// The applied index: the first slot that is not applied.
-    #[must_use]
     pub const fn applied_below(&self) -> Slot {
         self.applied_below
     }
@@ -223,7 +222,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 
     /// Creates an executor for an empty log. `salt` matters only to injected bugs.
-    #[must_use]
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
         Self {
             machine,
@@ -317,7 +315,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 
     /// Builds the client's reply to the command that was just applied with the outcome `ended`.
-    #[must_use]
     pub fn outcome(&mut self, ended: CommandOutcome) -> Outcome {
         match ended {
             CommandOutcome::Registered(session) => Outcome::Registered(session),
@@ -367,7 +364,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 
     /// Whether `session` is open as of the applied index.
-    #[must_use]
     pub fn has_session(&self, session: SessionId) -> bool {
         self.sessions.contains_key(&session)
     }
@@ -382,7 +378,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     /// registrations are applied first. Returns the slot in which that session was opened, or the
     /// applied index if it is yet to be opened. The `busy` sessions have a command pending, so they
     /// will not be idle by then.
-    #[must_use]
     pub fn would_evict_unused(
         &mut self,
         asked: Registration,
@@ -418,7 +413,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 
     /// A digest of the replicated state: the state machine and the sessions.
-    #[must_use]
     pub fn digest(&self) -> u64 {
         self.machine.digest() ^ self.session_digest_sum
     }

@@ -35,7 +35,6 @@ pub struct Learner {
 
 impl Learner {
     /// Creates a learner with the commit index `chosen_below`.
-    #[must_use]
     pub const fn new(chosen_below: Slot) -> Self {
         Self {
             ballot: Ballot::ZERO,
@@ -46,7 +45,6 @@ impl Learner {
     }
 
     /// The commit index: every earlier slot is chosen and released.
-    #[must_use]
     pub const fn chosen_below(&self) -> Slot {
         self.chosen_below
     }
@@ -74,13 +72,11 @@ impl Learner {
     }
 
     /// Whether `slot` is known to be chosen.
-    #[must_use]
     pub fn is_chosen(&self, slot: Slot) -> bool {
         slot < self.chosen_below || self.ahead.get(slot).is_some()
     }
 
     /// The slot after the highest slot that is known to be chosen.
-    #[must_use]
     pub fn chosen_end(&self) -> Slot {
         self.ahead
             .last()
@@ -88,7 +84,6 @@ impl Learner {
     }
 
     /// The value of `slot`, if it is chosen but not released yet.
-    #[must_use]
     pub fn unreleased(&self, slot: Slot) -> Option<&Value> {
         self.ahead.get(slot)
     }
@@ -153,7 +148,6 @@ impl Learner {
     }
 
     /// The replicas that have acknowledged `slot` at the current ballot.
-    #[must_use]
     pub fn acked_by(&self, slot: Slot) -> NodeSet {
         self.tallies
             .get(slot)
@@ -161,7 +155,6 @@ impl Learner {
     }
 
     /// The number of slots with acknowledgements that are being counted.
-    #[must_use]
     pub fn tallied(&self) -> usize {
         self.tallies.len()
     }

@@ -64,7 +64,6 @@ pub struct Proposer {
 
 impl Proposer {
     /// Creates an idle proposer.
-    #[must_use]
     pub fn new(config: &Config, incarnation: Incarnation) -> Self {
         Self {
             me: (config.node, incarnation),
@@ -93,7 +92,6 @@ impl Proposer {
     }
 
     /// The current phase.
-    #[must_use]
     pub const fn phase(&self) -> &Phase {
         &self.phase
     }
@@ -115,7 +113,6 @@ impl Proposer {
     }
 
     /// When the next retransmission, page request or batch is due.
-    #[must_use]
     #[inline]
     pub fn deadline(&self) -> Option<Mono> {
         match &self.phase {

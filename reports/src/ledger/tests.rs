@@ -64,7 +64,7 @@ fn every_report_of_a_short_sweep_names_each_unmet_request() {
         ..SweepRequests::default()
     };
     let summary = sweep(3, Verdict::Pass, asked.clone());
-    assert_eq!(summary.ending(), SweepOutcome::Passed);
+    assert_eq!(summary.ending(), Status::Passed);
     for text in reports(&summary) {
         for part in [
             "after 3 of 50 runs",
@@ -130,6 +130,6 @@ fn one_of_the_selected_checks_must_compare_something() {
         };
         sweep(1, Verdict::Pass, asked).ending()
     };
-    assert_eq!(with(&["stream"]), SweepOutcome::Vacuous);
-    assert_eq!(with(&["stream", "agreement"]), SweepOutcome::Passed);
+    assert_eq!(with(&["stream"]), Status::Vacuous);
+    assert_eq!(with(&["stream", "agreement"]), Status::Passed);
 }

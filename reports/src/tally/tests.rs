@@ -3,8 +3,9 @@
 use super::*;
 use crate::known::tests::known;
 use crate::line::tests::line;
-use crate::summary::{SweepOutcome, Vacuity};
+use crate::summary::Vacuity;
 use crate::text::tests::{assert_contains, vacuity_of};
+use crate::verdict::Status;
 
 /// Returns the vacuities of `runs` passing runs, in `some` of which `stability` made a comparison.
 fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
@@ -276,10 +277,7 @@ fn missing_expected_failure_is_reported_and_can_be_known() {
         tally.add(&line);
     }
     let found = tally.finish(&demands, ResourceUsage::default(), false);
-    assert_eq!(
-        (found.known[0].runs, found.ending()),
-        (52, SweepOutcome::Passed)
-    );
+    assert_eq!((found.known[0].runs, found.ending()), (52, Status::Passed));
 }
 
 #[test]
@@ -293,15 +291,12 @@ fn failure_known_in_one_scenario_still_fails_in_another() {
     let finish = |tally: &Tally| tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
     assert!(tally.add(&stalls("slow", 1)));
     assert!(!tally.add(&stalls("slow", 2)));
-    assert_eq!(finish(&tally).ending(), SweepOutcome::Passed);
+    assert_eq!(finish(&tally).ending(), Status::Passed);
     assert!(tally.add(&stalls("weather", 3)));
     assert!(!tally.add(&stalls("weather", 4)));
     assert!(!tally.add(&stalls("slow", 5)));
     let found = finish(&tally);
-    assert_eq!(
-        (found.ending(), found.known_runs()),
-        (SweepOutcome::Failed, 3)
-    );
+    assert_eq!((found.ending(), found.known_runs()), (Status::Failed, 3));
     let [failure] = &found.failures[..] else {
         panic!("{:?}", found.failures);
     };

@@ -17,7 +17,7 @@ use synod_sweep::settings::Settings;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
-use crate::terminal::{self, CommandError, fail, print, warn};
+use crate::terminal::{self, CommandError, print, warn};
 
 /// The scenario for the five-replica measurements.
 const SCENARIO: &str = "safety/weather-5";
@@ -52,7 +52,11 @@ pub struct BenchArgs {
 }
 
 /// Runs `synod bench` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+pub(crate) fn run(
+    invocation: &Invocation,
+    arguments: &BenchArgs,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
     if !crate::exec::arguments(invocation).is_empty() {
         let message = "`bench` copies runs, so it cannot measure child processes: remove --exec or \
                        --server, or unset SYNOD_EXEC or SYNOD_SERVER. `sweep` reports the speed of any engine";
@@ -62,14 +66,14 @@ pub(crate) fn run(invocation: &Invocation, arguments: &BenchArgs, global: &Globa
         warn("this is a debug build, so the figures are not representative; use --release");
     }
     let found = figures(arguments, global)?;
-            match arguments.format {
-                Format::Human => print(&measurement::text(&found)),
-                Format::Json => print(&json_document(&found, Format::Json)),
-                Format::Jsonl => found
-                    .iter()
-                    .for_each(|figure| print(&json_document(figure, Format::Jsonl))),
-            }
-            Ok(exit::PASSED)
+    match arguments.format {
+        Format::Human => print(&measurement::text(&found)),
+        Format::Json => print(&json_document(&found, Format::Json)),
+        Format::Jsonl => found
+            .iter()
+            .for_each(|figure| print(&json_document(figure, Format::Jsonl))),
+    }
+    Ok(exit::PASSED)
 }
 
 fn figures(

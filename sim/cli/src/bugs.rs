@@ -9,7 +9,7 @@ use synod_sweep::scenario_source::find_subject;
 
 use crate::exit;
 use crate::options::{Format, json_document};
-use crate::terminal::{fail, print, print_stderr};
+use crate::terminal::{print, print_stderr};
 
 /// Arguments of `bugs`.
 #[derive(Args, Clone, Debug)]

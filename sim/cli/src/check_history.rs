@@ -29,9 +29,9 @@ use self::answers::{Answer, Body};
 use self::vacuity::Evidence;
 use synod_sweep::outputs::{OutputFile, OutputGuard};
 
-use crate::terminal::CommandError;
 use crate::history_source::LoadError;
-use crate::{exit, history_source, terminal, units};
+use crate::terminal::CommandError;
+use crate::{exit, history_source, units};
 
 /// The end of `check-history --help`.
 const AFTER_HELP: &str = "\
@@ -228,7 +228,9 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
         return Ok(total_queue::run(args, options));
     }
     if args.picture.is_some() && args.files.len() > 1 {
-        return Err(CommandError::usage("`--picture` (`--html`) draws one history, so pass only one file"));
+        return Err(CommandError::usage(
+            "`--picture` (`--html`) draws one history, so pass only one file",
+        ));
     }
     let picture = check_picture(args)?;
     Ok(answers::report(&args.files, args.format, |file| {

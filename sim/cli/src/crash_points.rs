@@ -126,8 +126,8 @@ pub(crate) fn run(
                        drawn at random: remove it, or unset SYNOD_STRATEGY";
         return Err(CommandError::usage(message));
     }
-let (source, spec) = planned(invocation, &settings, arguments)?;
-check_output(invocation, &settings, &arguments.out)?;
+    let (source, spec) = planned(invocation, &settings, arguments)?;
+    check_output(invocation, &settings, &arguments.out)?;
 
     let bounds = CrashSearchLimits {
         forks: arguments.limit,

@@ -95,13 +95,16 @@ struct Explanation {
 }
 
 /// Runs the command.
-pub(crate) fn run(invocation: &Invocation, arguments: &ExplainArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+pub(crate) fn run(
+    invocation: &Invocation,
+    arguments: &ExplainArgs,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
     let FailingRun {
         spec, goal, origin, ..
     } = arguments
         .which
-        .failing_run(invocation, &arguments.run, "explain")
-   ?;
+        .failing_run(invocation, &arguments.run, "explain")?;
     let interrupted = terminal::interrupt_flag();
     let halt = || interrupted.load(Ordering::Relaxed);
     let budget = event_budget(arguments.budget, USUAL_BUDGET, spec.subject);
@@ -265,10 +268,8 @@ fn to_json(explanation: &Explanation) -> serde_json::Value {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
 
     use super::*;
-    use crate::{Cli, Command};
 
     use crate::status;
 

@@ -174,7 +174,10 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
         selection.into_scenario_names()?
     };
     let known = arguments.known.as_deref().map(known_failures::read);
-    let (known, expired) = known.transpose().map_err(CommandError::usage)?.unwrap_or_default();
+    let (known, expired) = known
+        .transpose()
+        .map_err(CommandError::usage)?
+        .unwrap_or_default();
     for warning in expired {
         warn(&warning);
     }
@@ -345,10 +348,8 @@ fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, Command
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
 
     use super::*;
-    use crate::{Cli, Command};
 
     #[test]
     fn reproducer_is_rejected_as_a_scenario() {

@@ -291,7 +291,7 @@ fn execute(invocation: &Invocation, command: Command, global: &GlobalOptions) ->
         Command::Worker { weights } => Ok(synod_sweep::worker::work(&weights)),
         Command::Run(_) => unreachable!("`run` tests no engine, and has returned"),
     };
-result.unwrap_or_else(|error| error.report())
+    result.unwrap_or_else(|error| error.report())
 }
 
 /// Runs a command line without the process-wide setup of [`main`].

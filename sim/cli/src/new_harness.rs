@@ -10,7 +10,7 @@ use synod_sweep::build;
 use synod_sweep::outputs::{NewFiles, is_out_of_space, resolve};
 
 use crate::terminal::CommandError;
-use crate::terminal::{fail, print, print_stderr, shell_quote};
+use crate::terminal::{print, print_stderr, shell_quote};
 use crate::{built_in_servers, exit};
 
 /// Arguments of `new-harness`.
@@ -189,7 +189,10 @@ pub fn run(arguments: &NewHarnessArgs) -> Result<u8, CommandError> {
         _ => CommandError::usage(error),
     })?;
     let shown = folder.display().to_string();
-    print_stderr(&format!("Try it with: cd {} && {sweep}", shell_quote(&shown)));
+    print_stderr(&format!(
+        "Try it with: cd {} && {sweep}",
+        shell_quote(&shown)
+    ));
     print(&format!("{shown}\n"));
     Ok(exit::PASSED)
 }

@@ -199,12 +199,17 @@ impl WorkerOptions {
     ///
     /// # Errors
     /// Fails if the path of the current executable is unknown.
-    pub fn executor<'a>(&self, source: &'a mut dyn PlanSource) -> Result<Executor<'a>, HarnessError> {
+    pub fn executor<'a>(
+        &self,
+        source: &'a mut dyn PlanSource,
+    ) -> Result<Executor<'a>, HarnessError> {
         if self.in_process {
             return Ok(Executor::Here(source));
         }
         let program: PathBuf = std::env::current_exe().map_err(|error| {
-            HarnessError(format!("cannot find this executable to start workers ({error}); use --in-process"))
+            HarnessError(format!(
+                "cannot find this executable to start workers ({error}); use --in-process"
+            ))
         })?;
         let weights = source.suite_weights().iter().map(u32::to_string).collect();
         let engine = crate::exec::arguments(&Invocation::of_catalog());
@@ -214,10 +219,11 @@ impl WorkerOptions {
 
     /// As [`Self::executor`], with a source that lives until the command ends. This has the type of
     /// the callback that `synod-sweep` takes.
-    pub(crate) fn open_executor(&self, settings: &Settings) -> Result<Executor<'static>, HarnessError> {
-        self.executor(Box::leak(
-            scenario_source::open(settings)?,
-        ))
+    pub(crate) fn open_executor(
+        &self,
+        settings: &Settings,
+    ) -> Result<Executor<'static>, HarnessError> {
+        self.executor(Box::leak(scenario_source::open(settings)?))
     }
 }
 

@@ -20,7 +20,7 @@ use synod_sweep::{Invocation, memory_limit, scenario_source, target_failure};
 
 use crate::options::{RunOptions, jobs};
 use crate::scenario_warnings::print_warnings;
-use crate::terminal::{fail, print_stderr, shell_quote};
+use crate::terminal::{print_stderr, shell_quote};
 use crate::{exit, units};
 
 /// The arguments that select one run.
@@ -121,8 +121,8 @@ impl RunSelector {
         action: &str,
     ) -> Result<FailingRun, CommandError> {
         crate::server_trial::check_seed(invocation, self, options)?;
-let (settings, mut source, target) = self.resolve(options)?;
-let drawn = source.load_plan(&target)?;
+        let (settings, mut source, target) = self.resolve(options)?;
+        let drawn = source.load_plan(&target)?;
         let origin = drawn.origin.as_ref();
         let check = origin.and_then(|origin| origin.check.as_deref());
         let is_lost = origin.is_some_and(|origin| origin.digest == NO_DIGEST);
@@ -142,8 +142,7 @@ let drawn = source.load_plan(&target)?;
         );
         memory_limit::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
         let recorded_check = check.map(str::to_owned);
-        let mut spec =
-            run_spec(&settings, drawn)?;
+        let mut spec = run_spec(&settings, drawn)?;
         let outcome = run(&spec);
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let record = outcome.record;
@@ -155,7 +154,7 @@ let drawn = source.load_plan(&target)?;
                  the run's own seed to find where two runs diverge";
             }
             let status = exit::VACUOUS;
-return Err(CommandError { status, message });
+            return Err(CommandError { status, message });
         };
         if let Some(recorded) = recorded_check.filter(|recorded| *recorded != goal.check) {
             print_stderr(&format!(

@@ -91,7 +91,11 @@ Examples:
   synod scenario schema > scenario-v1.json";
 
 /// Runs a subcommand of `synod scenario` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &GlobalOptions) -> Result<u8, CommandError> {
+pub(crate) fn run(
+    invocation: &Invocation,
+    command: ScenarioCommand,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
     Ok(match command {
         ScenarioCommand::Try(arguments) => try_scenario::run(invocation, &arguments, global)?,
         ScenarioCommand::Check { paths, sets } => check(&paths, &sets),
@@ -103,7 +107,7 @@ pub(crate) fn run(invocation: &Invocation, command: ScenarioCommand, global: &Gl
             sets,
         } => show(&scenario, seed, &sets),
         ScenarioCommand::Schema => print(&schema::text(&names())),
-})
+    })
 }
 
 /// Prints `text` to standard output and returns [`PASSED`].

@@ -5,9 +5,9 @@ use synod_core::known_names::names;
 use synod_reports::schema::{EVENTS, RESULTS, SUMMARY};
 use synod_scenario::schema;
 
-use crate::terminal::CommandError;
 use crate::exit;
-use crate::terminal::{fail, print};
+use crate::terminal::CommandError;
+use crate::terminal::print;
 
 /// Arguments of `schema`.
 #[derive(Args, Clone, Copy, Debug)]

@@ -241,10 +241,8 @@ fn value(from: &Plan, shrunk: &Shrunk, seconds: f64, out: &Path) -> serde_json::
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
 
     use super::*;
-    use crate::{Cli, Command};
 
     use crate::status;
 

@@ -211,12 +211,16 @@ pub fn resume_conflict(arguments: &ArgMatches) -> Option<String> {
 const RESULTS_ROOT: &str = "target/synod";
 
 /// Runs `synod sweep` and returns the exit status.
-pub(crate) fn run(invocation: &Invocation, arguments: &SweepArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+pub(crate) fn run(
+    invocation: &Invocation,
+    arguments: &SweepArgs,
+    global: &GlobalOptions,
+) -> Result<u8, CommandError> {
     let prepared = match &arguments.resume {
         Some(path) => resume(invocation, path),
         None => begin(invocation, arguments),
     };
-sweep(invocation, arguments, global, prepared?)
+    sweep(invocation, arguments, global, prepared?)
 }
 
 /// A new or resumed sweep that is ready to run.
@@ -276,7 +280,10 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     let subject = find_subject(info.settings.subject.as_deref())?;
     info.shrink = event_budget(arguments.shrink, profile.shrink(), subject);
     let known = arguments.known.as_deref().map(known_failures::read);
-    let (known, expired) = known.transpose().map_err(CommandError::usage)?.unwrap_or_default();
+    let (known, expired) = known
+        .transpose()
+        .map_err(CommandError::usage)?
+        .unwrap_or_default();
     info.warnings = [trial_warnings, expired].concat();
     let checks: Vec<_> = run::checks().chain([PANIC]).collect();
     let misspelt = [

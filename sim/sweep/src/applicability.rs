@@ -19,8 +19,8 @@ use synod_scenario::{class_of, foreign_knob, lifted_assumptions};
 
 pub use self::fit::fit;
 pub(crate) use self::operations::first_parse_error;
+use crate::fault_reach::fault_has_target;
 use crate::injectable_bugs::{bugs, unknown_bug_message};
-use crate::fault_reach::{fault_has_target};
 
 /// Returns the names of the scenarios to skip because they were written for another engine than
 /// `asked`, or than `default` if none was requested. Skips nothing if no scenario would remain.

@@ -324,7 +324,7 @@ impl ResultRecorder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use synod_reports::summary::SweepOutcome;
+    use synod_reports::verdict::Status;
 
     use super::*;
     use crate::lost_run;
@@ -431,7 +431,7 @@ mod tests {
         let (_, merged) = merge(&[folder.path().to_owned()], &folder.path().join("merged"))
             .expect("the folder merges");
         assert_eq!(merged.determinism, outcome.summary.determinism);
-        assert_eq!(merged.ending(), SweepOutcome::Nondeterministic);
+        assert_eq!(merged.ending(), Status::Nondeterministic);
     }
 
     /// Resumes a sweep with three finished runs, using a worker program that does not exist.
@@ -456,10 +456,7 @@ mod tests {
         let outcome = broken(&shard);
         assert_eq!((outcome.broken.len(), outcome.summary.runs), (1, 3));
         let (_, merged) = merge(&[shard], &place.path().join("merged")).expect("the folder merges");
-        assert_eq!(
-            (merged.runs, merged.ending()),
-            (3, SweepOutcome::Interrupted)
-        );
+        assert_eq!((merged.runs, merged.ending()), (3, Status::Interrupted));
     }
 
     #[cfg(target_os = "linux")]

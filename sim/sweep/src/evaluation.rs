@@ -17,11 +17,11 @@ use synod_reports::reach::is_reach_key;
 use synod_reports::record::Verdict;
 
 use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
+use crate::fault_reach::fault_kinds_of_conditions;
 use crate::pool::HarnessError;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
-use crate::source::{PlanSource};
-use crate::fault_reach::{fault_kinds_of_conditions};
+use crate::source::PlanSource;
 
 /// The suffix of a key in [`Evaluation::faults`] for a fault kind that only conditions inject.
 /// Scenarios share conditions, so such a fault is reported but need not take effect.

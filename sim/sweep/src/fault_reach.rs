@@ -1,9 +1,7 @@
 //! Which faults and milestones a plan can produce in a given system under test.
 
-use crate::scenario_source::SourceError;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
 use synod_adapter::assumptions::Links;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::process::Subject;
@@ -11,19 +9,16 @@ use synod_adapter::time::Span;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::is_observable;
 use synod_core::known_names::library_subject;
+use synod_core::run::CheckScope;
 use synod_core::run::final_verdict::required_failure;
-use synod_core::run::{CheckScope, RunOutcome, RunSpec, run};
 use synod_core::world::counters::{Effect, Milestone};
 use synod_reports::Family;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::fault::{Fault, ProtocolStep, ReplicaTarget, TriggerEvent};
 use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
-use synod_scenario::model::Scenario;
-use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
+use synod_scenario::plan::{Distribution, Network, Plan, Verb};
 use synod_scenario::{conditions, kinds};
-
-use crate::settings::Target;
 
 /// Returns what `plan` requires of all runs of its scenario together. Milestones that cannot be
 /// observed in `subject`, or under the scope `scope`, are omitted.
@@ -84,11 +79,7 @@ fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 /// These are the plan's faults that can affect `subject`, and the background network faults that
 /// are likely to occur among `messages` deliveries. A sweep in which such a kind never takes effect
 /// is vacuous.
-pub fn planned_fault_kinds(
-    plan: &Plan,
-    subject: &dyn Subject,
-    messages: u64,
-) -> Vec<String> {
+pub fn planned_fault_kinds(plan: &Plan, subject: &dyn Subject, messages: u64) -> Vec<String> {
     let mut kinds: Vec<&str> = fault_kinds(plan, subject)
         .chain(likely_background_faults(
             &plan.network,
@@ -97,8 +88,7 @@ pub fn planned_fault_kinds(
         ))
         .collect();
     // Neither the links between replicas nor those of clients can then duplicate a message.
-    if subject.links() > Links::Datagrams && !subject.deduplicates()
-    {
+    if subject.links() > Links::Datagrams && !subject.deduplicates() {
         kinds.retain(|kind| *kind != Effect::NetworkDuplicate.name());
     }
     kinds.sort_unstable();
@@ -136,10 +126,7 @@ pub(crate) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> 
 }
 
 /// Returns a predicate for whether a fault can affect `subject`.
-pub(crate) fn fault_can_affect(
-    subject: &dyn Subject,
-    plan: &Plan,
-) -> impl Fn(&Fault) -> bool {
+pub(crate) fn fault_can_affect(subject: &dyn Subject, plan: &Plan) -> impl Fn(&Fault) -> bool {
     let has_target = fault_has_target(subject);
     let assumed = match plan.network.beyond_contract {
         true => FaultModel::default(),

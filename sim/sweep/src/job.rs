@@ -1,8 +1,8 @@
 //! Executes one job of a sweep: builds the plan, runs it, and collects the requested artifacts.
 
-use crate::shrink::search::ShrinkError;
 use crate::pool::HarnessError;
 use crate::scenario_source::{SourceError, find_subject};
+use crate::shrink::search::ShrinkError;
 use serde::{Deserialize, Serialize};
 use synod_adapter::Subject;
 use synod_adapter::internal::Runner;
@@ -17,6 +17,7 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::fault_reach::{planned_fault_kinds, remove_fault_kind};
 use crate::invocation::Invocation;
 use crate::outputs::OutputFolder;
 use crate::page::run as page;
@@ -25,7 +26,6 @@ use crate::settings::{Artifacts, Job, Settings};
 use crate::shrink::trial::target_failure;
 use crate::shrink_job::{ShrinkResult, shrink_and_save};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
-use crate::fault_reach::{planned_fault_kinds, remove_fault_kind};
 use crate::{build, entry_counts, known_logs, lost_run};
 
 /// The result of a job. [`Job::keep`] selects which artifacts are present.
@@ -159,11 +159,8 @@ pub fn execute(
         }
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
-        line.planned = planned_fault_kinds(
-            &spec.plan,
-spec.subject,
- outcome.fault_phase_deliveries,
-        );
+        line.planned =
+            planned_fault_kinds(&spec.plan, spec.subject, outcome.fault_phase_deliveries);
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
         let subject = spec.subject;

@@ -144,7 +144,8 @@ impl RunInfo {
         let settings = &self.settings;
         let name = settings.subject.as_deref().unwrap_or(default_subject());
         let checks = settings.checks.unwrap_or_default();
-        let is_enabled = |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
+        let is_enabled =
+            |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
         catalog::find(name)
             .into_iter()
             .flat_map(Suite::unsupported_checks)

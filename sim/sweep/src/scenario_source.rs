@@ -133,14 +133,6 @@ pub fn inapplicable_warning(loaded: &Loaded, reason: String) -> Warning {
     loaded.warning(Problem { wrong, place: None })
 }
 
-/// Checks that the selected scenarios still match [`Settings::hashes`].
-///
-/// # Errors
-/// Fails if a scenario was edited, added or removed.
-pub fn check_unchanged(settings: &Settings) -> Result<(), SourceError> {
-    SelectedScenarios::load(settings)?.check_unchanged(&settings.hashes)
-}
-
 /// Returns the system under test for `scenario`, or `None` if its name is not in the catalog.
 fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn Subject> {
     let repro = scenario

@@ -3,8 +3,8 @@
 //! Each failure is shrunk from its shortest run, with the same event budget. Merged shards therefore have
 //! the same files as an unsharded sweep.
 
-use crate::shrink::search::ShrinkError;
 use crate::folder_error::FolderError;
+use crate::shrink::search::ShrinkError;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::ControlFlow;
@@ -167,7 +167,11 @@ pub(crate) fn remove_surplus_shrunk_files(
 fn outcome_of(report: JobReport) -> ShrinkOutcome {
     report.shrunk.unwrap_or_else(|| {
         let record = report.line.record;
-        Err(ShrinkError::Lost(record.message.unwrap_or_else(|| record.verdict.name().to_owned())))
+        Err(ShrinkError::Lost(
+            record
+                .message
+                .unwrap_or_else(|| record.verdict.name().to_owned()),
+        ))
     })
 }
 

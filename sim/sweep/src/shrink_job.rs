@@ -6,11 +6,11 @@ use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
 use synod_scenario::plan::Plan;
 
-use crate::shrink::search::ShrinkError;
 use crate::PARTLY_SHRUNK_FILE;
 use crate::outputs::OutputFolder;
 use crate::scenario_source::repro_section;
 use crate::shrink::repro_file::ReproWriter;
+use crate::shrink::search::ShrinkError;
 use crate::shrink::search::{Shrunk, shrink};
 use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
 use crate::source::{Purpose, ReproMetadata};

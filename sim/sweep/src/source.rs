@@ -1,27 +1,14 @@
 //! The [`PlanSource`] trait, which supplies and runs a sweep's plans.
 
 use crate::scenario_source::SourceError;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use synod_adapter::assumptions::Links;
-use synod_adapter::fault_model::FaultModel;
-use synod_adapter::process::Subject;
-use synod_adapter::time::Span;
 use synod_check::checkers::filter::CheckFilter;
-use synod_core::is_observable;
-use synod_core::known_names::library_subject;
-use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{CheckScope, RunOutcome, RunSpec, run};
-use synod_core::world::counters::{Effect, Milestone};
-use synod_reports::Family;
 use synod_reports::summary::ScenarioRequirements;
-use synod_scenario::choices::{PPM_CERTAIN, Strategy};
-use synod_scenario::fault::{Fault, ProtocolStep, ReplicaTarget, TriggerEvent};
-use synod_scenario::message_kinds::{ROLES, WRITE_ACK};
 use synod_scenario::model::Scenario;
-use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
-use synod_scenario::{conditions, kinds};
+use synod_scenario::plan::{EntryDraw, Plan};
 
 use crate::settings::Target;
 
@@ -154,4 +141,3 @@ impl Selection {
         }
     }
 }
-

@@ -12,7 +12,6 @@ use std::time::Duration;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
-use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth};
 use synod_check::trace::tags::LineTags;
 use synod_core::run::{Recording, RunOutcome, RunSpec};

@@ -12,7 +12,7 @@ use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::library::Library;
 use synod_scenario::plan::samples;
 use synod_sweep::applicability::why_inapplicable;
-use synod_sweep::fault_reach::{planned_fault_kinds};
+use synod_sweep::fault_reach::planned_fault_kinds;
 use toml::Spanned;
 
 /// An engine whose only assumption is a pair of clock bounds. The tests never run it.

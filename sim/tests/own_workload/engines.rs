@@ -1,12 +1,12 @@
 //! A workload on a `ReplicatedLog`, and on engines that have bugs.
 
 use synod_check::checkers::filter::CheckFilter;
+use synod_cli::testing::{Tested, passes};
 use synod_sim::adapter::kit::frame::{pack, unpack};
 use synod_sim::builtin::abd::Abd;
 use synod_sim::prelude::*;
-use synod_cli::testing::{Tested, passes};
-use synod_sweep::settings::{CheckScope, Settings};
 use synod_sim::workload::{OperationSource, Simulated, Workload};
+use synod_sweep::settings::{CheckScope, Settings};
 
 use super::bank::{Bank, Bug, Customers};
 use super::{panic_message, settings_for};

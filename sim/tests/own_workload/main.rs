@@ -14,8 +14,8 @@ mod upgrades;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use synod_cli::testing::{Tested, passes, suite_passes};
-use synod_sweep::settings::Settings;
 use synod_sim::workload::{Simulated, Workload};
+use synod_sweep::settings::Settings;
 
 use self::bank::{Bug, Customers, Modelled, Persistent};
 

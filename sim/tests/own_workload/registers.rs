@@ -8,8 +8,8 @@ use std::sync::LazyLock;
 use std::time::UNIX_EPOCH;
 
 use synod_adapter::fact::value_hash;
-use synod_engine::membership::ClusterVersion;
 use synod_cli::testing::{allow_fresh_process, suite_passes};
+use synod_engine::membership::ClusterVersion;
 use synod_sim::workload::{CommandPosition, OperationSource, StreamingStateMachine, Workload};
 
 use super::{failure_with, settings_for};

@@ -127,5 +127,5 @@ synod_sim::test!(
 #[test]
 #[ignore = "long"]
 fn passes_further_seeds() {
-    synod_sim::testing::suite_passes(".", 10..100, super::settings_for(RedisCommands));
+    synod_cli::testing::suite_passes(".", 10..100, super::settings_for(RedisCommands));
 }

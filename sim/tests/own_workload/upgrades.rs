@@ -5,7 +5,7 @@ mod previous;
 
 use std::ops::RangeInclusive;
 
-use synod_sim::testing::passes;
+use synod_cli::testing::passes;
 use synod_sim::workload::{
     CommandPosition, MachineVersion, OperationSource, PreviousRelease, StateMachine, Workload,
 };

@@ -45,7 +45,6 @@ pub struct Change {
 impl Bounds {
     /// Returns bounds with no reads, extra heartbeats or restarts, a window of 4 slots, and
     /// messages large enough to avoid paging.
-    #[must_use]
     pub const fn new(nodes: u8, campaigns: u8, asks: u8) -> Self {
         Self {
             nodes,
@@ -255,7 +254,6 @@ pub const WORLDS: [World; 14] = [
 
 impl World {
     /// Returns the predefined world with this name.
-    #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         WORLDS.into_iter().find(|world| world.name == name)
     }

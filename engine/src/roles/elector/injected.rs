@@ -13,7 +13,6 @@ const BUGGY_BACKOFF_MAX: u32 = 16;
 impl Elector {
     /// Whether this replica is a follower without a leader and has not campaigned since startup.
     /// Only [`Bug::BallotReuseAfterRestart`] uses this.
-    #[must_use]
     pub fn is_fresh(&self) -> bool {
         self.stand == ElectionState::Following
             && self.leader.is_none()
@@ -22,7 +21,6 @@ impl Elector {
 
     /// Whether a quorum has replied to this leader within the minimum election timeout. Only
     /// [`Bug::ReadLeaseFromAckReceipt`] uses this, as a lease.
-    #[must_use]
     pub fn hears_quorum(&self, now: Mono, quorum: &Quorum) -> bool {
         quorum.is_reached(self.recent_repliers(now, self.timeout.0))
     }

@@ -53,13 +53,11 @@ impl ExecutorBugState {
 impl<M: StreamingStateMachine> Executor<M> {
     /// A number that differs between replicas. Only injected bugs use it, to imitate hash-order
     /// nondeterminism.
-    #[must_use]
     pub const fn salt(&self) -> u64 {
         self.injected.salt
     }
 
     /// Whether [`Bug::HashOrderLeaks`] reverses batches on this replica.
-    #[must_use]
     pub const fn is_salted(&self) -> bool {
         self.salt() % 2 == 1
     }

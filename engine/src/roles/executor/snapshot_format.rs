@@ -103,13 +103,11 @@ impl<C> FrozenState<C> {
     }
 
     /// The snapshot as far as it has been serialised.
-    #[must_use]
     pub const fn snapshot(&self) -> &Snapshot {
         &self.snapshot
     }
 
     /// Whether `other` has the same applied index and digest as the frozen state.
-    #[must_use]
     pub fn matches<M: StreamingStateMachine<Checkpoint = C>>(&self, other: &Executor<M>) -> bool {
         let digest = self.machine_digest ^ self.session_digest_sum;
         (self.applied_below, digest) == (other.applied_below, other.digest())
@@ -161,7 +159,6 @@ impl<C> FrozenState<C> {
 
 impl<M: StreamingStateMachine> Executor<M> {
     /// Serialises the whole applied state. Equal states of a [`StateMachine`] give equal bytes.
-    #[must_use]
     pub fn save<P: Probe>(&self, probe: &mut P) -> Snapshot {
         let mut frozen = self.freeze(probe);
         frozen.write_more::<M>(usize::MAX);
@@ -169,7 +166,6 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 
     /// Takes a checkpoint of the applied state, so that it can be serialised in several steps.
-    #[must_use]
     pub fn freeze<P: Probe>(&self, probe: &mut P) -> FrozenState<M::Checkpoint> {
         let below = bug_fuzzy_snapshot(self.applied_below, probe);
         let head = self.head(below, probe);

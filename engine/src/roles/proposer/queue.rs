@@ -31,13 +31,11 @@ impl Proposer {
     }
 
     /// The number of queued commands.
-    #[must_use]
     pub fn queued(&self) -> usize {
         self.queue.len()
     }
 
     /// Whether `command` alone exceeds the byte limit of a batch.
-    #[must_use]
     pub fn too_large(&self, command: &QueuedCommand) -> bool {
         command.size() > self.batch.1
     }

@@ -213,13 +213,11 @@ impl Phase2State {
     }
 
     /// The number of proposals in flight.
-    #[must_use]
     pub fn proposal_count(&self) -> usize {
         self.in_flight.len()
     }
 
     /// The number of slots from the first proposal in flight to the last, inclusive.
-    #[must_use]
     pub fn span(&self) -> u64 {
         let ends = self.in_flight.first().zip(self.in_flight.last());
         ends.map_or(0, |((first, _), (last, _))| last.next().since(first))

@@ -79,7 +79,6 @@ impl Proposer {
     }
 
     /// The first slot without a proposal, if this replica is the leader.
-    #[must_use]
     pub const fn next(&self) -> Option<Slot> {
         match &self.phase {
             Phase::Leading(lead) => Some(lead.next),
@@ -123,7 +122,6 @@ impl Proposer {
     }
 
     /// The value in flight in `slot`.
-    #[must_use]
     pub fn proposal(&self, slot: Slot) -> Option<&Value> {
         match &self.phase {
             Phase::Leading(lead) => lead.in_flight.get(slot).map(|proposal| &proposal.value),

@@ -25,13 +25,11 @@ impl Feed {
     pub const NAMES: [&str; 3] = ["watch", "log", "queue"];
 
     /// Returns the name in scenarios.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         Self::NAMES[self as usize]
     }
 
     /// Returns the key of the writes. For a watch, it is the prefix of the keys.
-    #[must_use]
     pub const fn key(self) -> &'static str {
         ["watched", "@log", "@queue"][self as usize]
     }
@@ -65,20 +63,17 @@ impl Feeds {
     }
 
     /// Returns whether no feed exists.
-    #[must_use]
     pub const fn is_empty(&self) -> bool {
         matches!(self.0, [None, None, None])
     }
 
     /// Returns the log or the queue whose writes have `key`.
-    #[must_use]
     pub fn of_message(self, key: &[u8]) -> Option<Feed> {
         self.iter()
             .find(|feed| *feed != Feed::Watch && feed.key().as_bytes() == key)
     }
 
     /// Returns whether `client` is a consumer.
-    #[must_use]
     pub const fn is_consumer(&self, client: Client) -> bool {
         client.0 >= FIRST_CONSUMER.0 && !self.is_empty()
     }

@@ -18,7 +18,6 @@ pub struct FileNames {
 
 impl FileNames {
     /// Returns the names of `engine`.
-    #[must_use]
     pub fn of(engine: &'static dyn Subject) -> Self {
         Self {
             engine: engine.runner().map(|_| engine),
@@ -26,13 +25,11 @@ impl FileNames {
     }
 
     /// Returns the engine's own name for `file`, without a directory, if it has names of its own.
-    #[must_use]
     pub fn real(self, file: FileName) -> Option<String> {
         self.engine?.runner()?.real_name(file)
     }
 
     /// Returns the name of `file` for a user to read.
-    #[must_use]
     pub fn shown(self, file: FileName) -> String {
         self.real(file).unwrap_or_else(|| file.to_string())
     }

@@ -59,7 +59,6 @@ pub enum Observation {
 }
 
 /// Replaces each word of `line` that has a digit by `N`, so that similar lines are equal.
-#[must_use]
 pub fn template(line: &str) -> String {
     let mut line = Vec::from_iter(line.chars());
     line.dedup_by(|a, b| (*a, *b) == (' ', ' '));

@@ -140,7 +140,6 @@ pub enum OperatorFeedback {
 
 impl Platform {
     /// Returns whether the operator's commands are tasks.
-    #[must_use]
     pub const fn has_admin_tasks(&self) -> bool {
         matches!(self.operator, OperatorFeedback::ExitStatus { .. })
     }

@@ -12,7 +12,6 @@ pub struct RandomStream(Box<ChaCha8Rng>);
 
 impl RandomStream {
     /// Returns the stream with this number under `key`.
-    #[must_use]
     pub fn new(key: [u8; 32], number: u64) -> Self {
         let mut generator = ChaCha8Rng::from_seed(key);
         generator.set_stream(number);

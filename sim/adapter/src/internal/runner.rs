@@ -111,7 +111,6 @@ pub fn allow_step_reuse() {
 }
 
 /// Returns whether this thread has called [`allow_step_reuse`].
-#[must_use]
 pub fn may_reuse_steps() -> bool {
     REUSES_STEPS.get()
 }

@@ -23,9 +23,7 @@ fn resume_rejects_a_changed_scenario_or_a_corrupt_result_line() {
             .map(|word| (*word).to_owned())
             .collect::<Vec<_>>()
     };
-    let status = |rest: &[&str]| {
-        crate::status(words(rest))
-    };
+    let status = |rest: &[&str]| crate::status(words(rest));
     std::fs::write(&file, text).expect("the file is writable");
     let scenario = file.display().to_string();
     let first_status = status(&[&scenario, "--seeds", "0..2", "--out", &swept]);

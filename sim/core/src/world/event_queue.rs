@@ -122,11 +122,6 @@ impl<T> EventQueue<T> {
         self.soon.len() + self.heap.len()
     }
 
-    /// Returns whether the queue has no entries.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
     /// Moves keys from the heap until the sorted vector is half full, which leaves room for insertions.
     fn refill(&mut self) {
         while self.soon.len() < SORTED_MAX / 2

@@ -40,7 +40,6 @@ const ORDINARY: HistoryShape = HistoryShape {
 };
 
 /// Returns all benchmark histories.
-#[must_use]
 pub fn all() -> Vec<BenchmarkHistory> {
     let linearizable = |name, history| BenchmarkHistory {
         name,

@@ -61,7 +61,6 @@ pub enum Contradiction {
 
 impl Contradiction {
     /// Returns the operations involved.
-    #[must_use]
     pub fn operations(&self) -> Vec<u32> {
         match *self {
             Self::Unwritten { operation } | Self::Unmade { operation, .. } => vec![operation],
@@ -92,7 +91,6 @@ impl Contradiction {
 
     /// Returns a description of the kind of anomaly. It names no values, so it can be part of a
     /// failure's fingerprint.
-    #[must_use]
     pub const fn description(&self) -> &'static str {
         match self {
             Self::Unwritten { .. } | Self::Unmade { .. } => {

@@ -30,7 +30,6 @@ pub struct FinalReadChecker {
 
 impl FinalReadChecker {
     /// Takes a snapshot of `online`. Its pending operations count as indeterminate.
-    #[must_use]
     pub fn new(online: &OnlineChecker) -> Self {
         Self {
             online: online.clone(),

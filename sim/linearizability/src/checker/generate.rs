@@ -41,7 +41,6 @@ pub struct HistoryShape {
 
 impl HistoryShape {
     /// Returns a shape with one key, half reads and half writes of unique values.
-    #[must_use]
     pub const fn new(operations: usize, clients: u32) -> Self {
         Self {
             operations,
@@ -81,7 +80,6 @@ struct Generator {
 }
 
 /// Generates a linearizable history of the given shape.
-#[must_use]
 pub fn generate(shape: HistoryShape) -> RecordedHistory {
     let mut history = RecordedHistory::default();
     history.operations.reserve_exact(shape.operations);

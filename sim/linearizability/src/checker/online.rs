@@ -110,7 +110,6 @@ enum Reply {
 
 impl OnlineChecker {
     /// Creates an empty history.
-    #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
@@ -167,15 +166,8 @@ impl OnlineChecker {
     }
 
     /// Returns the number of operations called so far.
-    #[must_use]
     pub fn operations(&self) -> usize {
         self.operations
-    }
-
-    /// Returns the pending operation of `process`.
-    #[must_use]
-    pub fn open(&self, process: u64) -> Option<&Call> {
-        self.open.get(&process).map(|open| &open.call)
     }
 
     fn end(&mut self, process: u64, reply: Reply, place: Option<LogPosition>, time: u64) {
@@ -376,7 +368,6 @@ impl OnlineChecker {
     }
 
     /// Returns the history so far, in call order.
-    #[must_use]
     pub fn history(&self) -> RecordedHistory {
         self.history_of(&|_| true)
     }
@@ -396,7 +387,6 @@ impl OnlineChecker {
     }
 
     /// Checks the history so far. All keys share the budget.
-    #[must_use]
     pub fn verdict(&self, budget: Budget) -> Report {
         check(&self.history(), budget)
     }

@@ -29,7 +29,6 @@ pub struct Step {
 
 impl Step {
     /// Returns whether the operation leaves the state unchanged.
-    #[must_use]
     pub const fn only_reads(&self) -> bool {
         matches!(
             self.what,
@@ -220,7 +219,6 @@ impl<'a> Partition<'a> {
     }
 
     /// Returns the bytes of the value with this partition-local id.
-    #[must_use]
     pub fn bytes(&self, value: ValueId) -> &'a [u8] {
         self.values.bytes(self.vals[value.0 as usize])
     }
@@ -228,7 +226,6 @@ impl<'a> Partition<'a> {
     /// Returns a stricter partition in which each program-order constraint becomes real-time order:
     /// the earlier operation returns just before the later one is called. Any linearization of the
     /// result also linearizes `self`. Returns `None` if there are no such constraints.
-    #[must_use]
     pub fn with_strict_program_order(&self) -> Option<Self> {
         if self.turns.is_empty() {
             return None;
@@ -260,7 +257,6 @@ impl<'a> Partition<'a> {
 
     /// Returns the partition of the first `events` events. Operations that are still pending become
     /// indeterminate, and pending reads are dropped.
-    #[must_use]
     pub fn prefix(&self, events: usize) -> Self {
         let end = u32::try_from(events).unwrap_or(NO_RETURN);
         let mut kept = vec![NO_RETURN; self.steps.len()];

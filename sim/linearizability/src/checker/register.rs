@@ -49,7 +49,6 @@ impl Operations<'_> {
 
 impl<'a> RegisterMachine<'a> {
     /// Creates the machine for `partition`.
-    #[must_use]
     pub fn new(partition: &'a Partition<'a>) -> Self {
         let mut observed_until = vec![0; partition.vals.len()];
         let mut differs = false;

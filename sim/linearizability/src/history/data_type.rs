@@ -17,30 +17,6 @@ pub enum BuiltinModel {
     MultiRegister,
 }
 
-impl BuiltinModel {
-    /// Every variant.
-    pub const ALL: [Self; 6] = [
-        Self::Register,
-        Self::KeyValue,
-        Self::Mutex,
-        Self::Set,
-        Self::Queue,
-        Self::MultiRegister,
-    ];
-
-    /// The value of `--model` that selects the model.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        DataType::of(self).name()
-    }
-
-    /// The names of the model's operations, for messages.
-    #[must_use]
-    pub const fn functions(self) -> &'static str {
-        DataType::of(self).functions()
-    }
-}
-
 /// The data type that a history operates on: any [`BuiltinModel`], or one that `BuiltinModel` cannot list because
 /// it is exhaustive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

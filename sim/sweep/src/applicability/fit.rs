@@ -15,7 +15,7 @@ use synod_scenario::value::{Choice, Ranged};
 use toml::Spanned;
 
 use super::reads::{REPLICA_READS, offers};
-use crate::fault_reach::{fault_can_affect};
+use crate::fault_reach::fault_can_affect;
 
 /// The default of `disk.capacity` for a Linux program, whose preallocated files alone can exceed the usual one.
 const SERVER_DISK_BYTES: i64 = 16 << 30;

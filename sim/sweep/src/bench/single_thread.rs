@@ -125,7 +125,10 @@ pub(crate) fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
 ///
 /// # Errors
 /// Fails if a run does not pass, because its speed would be meaningless.
-pub(crate) fn full_run_message_rate(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, HarnessError> {
+pub(crate) fn full_run_message_rate(
+    scenario: &Scenario,
+    seeds: Range<u64>,
+) -> Result<f64, HarnessError> {
     let delivered = |seed| {
         let record = run(&RunSpec::new(subject(), draw(scenario, seed))).record;
         match record.verdict {
@@ -232,7 +235,10 @@ pub(crate) fn seconds_per_copy(
     if copied {
         Ok(seconds / f64::from(copies.max(1)))
     } else {
-        Err(HarnessError(format!("seed {seed} of {} cannot be copied", scenario.name)))
+        Err(HarnessError(format!(
+            "seed {seed} of {} cannot be copied",
+            scenario.name
+        )))
     }
 }
 

@@ -10,7 +10,6 @@ use synod_adapter::ids::Node;
 use synod_adapter::internal::test_methods;
 use synod_adapter::process::{Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
-use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
 use synod_reports::fingerprint::normalise;
 use synod_scenario::plan::{Plan, samples};

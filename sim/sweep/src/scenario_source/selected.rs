@@ -18,9 +18,9 @@ use super::{
     why_skipped,
 };
 use crate::applicability::{first_parse_error, fit, scenarios_for_other_engines};
+use crate::fault_reach::sweep_requirements;
 use crate::settings::Settings;
 use crate::source::{PlanSource, Selection};
-use crate::fault_reach::{sweep_requirements};
 
 /// The scenarios that some [`Settings`] select, each parsed once.
 #[derive(Debug)]

@@ -178,6 +178,7 @@ fn edited_scenario_is_detected() {
         hashes: select(&settings).expect("the file is valid").hashes,
         ..settings.clone()
     };
+    let check_unchanged = |it: &Settings| SelectedScenarios::load(it)?.check_unchanged(&it.hashes);
     check_unchanged(&began).unwrap();
     let overridden = Settings {
         set: vec!["network.loss=2%".to_owned()],

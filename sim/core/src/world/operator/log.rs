@@ -84,12 +84,6 @@ impl MembershipLog {
         &self.configurations[self.configurations.len() - 1]
     }
 
-    /// Returns the newest configuration that the engine has reported as complete. The members of
-    /// earlier configurations are no longer needed.
-    pub fn complete(&self) -> &Configuration {
-        &self.configurations[self.complete]
-    }
-
     /// Returns whether the latest configuration is complete.
     pub const fn is_complete(&self) -> bool {
         self.complete + 1 == self.configurations.len()

@@ -5,8 +5,6 @@
 //! only an error had no effect. A failed cas that saw its expected value is a violation under
 //! [`FailedCas::Mismatch`]; otherwise it failed for another reason.
 
-use crate::history::data_type::BuiltinModel;
-
 /// The meaning of a failed cas that carries no `saw`, `mismatch` or error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailedCas {
@@ -51,34 +49,12 @@ impl Conventions {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Absent,
     };
-    /// A failed cas found another value, as in Porcupine's model of Jepsen's etcd logs.
-    pub const LOG: Self = Self {
-        failed_cas: FailedCas::Mismatch,
-        nil: Nil::Absent,
-    };
     /// A failed cas and a read of nil reveal nothing, as in Knossos' register. This is the default
     /// for a history that has nemesis operations or `[key value]` tuples.
     pub const EDN: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Unknown,
     };
-    /// Like [`Conventions::EDN`], but nil is an observed value, as in a key-value store.
-    pub const STORE: Self = Self {
-        failed_cas: FailedCas::NoEffect,
-        nil: Nil::Absent,
-    };
-
-    /// Adapts the conventions to `model`: a dequeue of nil always means that the queue was empty.
-    #[must_use]
-    pub fn of(self, model: BuiltinModel) -> Self {
-        match model {
-            BuiltinModel::Queue => Self {
-                nil: Nil::Absent,
-                ..self
-            },
-            _ => self,
-        }
-    }
 
     /// Returns the conventions with the overrides in `wanted` applied.
     #[must_use]

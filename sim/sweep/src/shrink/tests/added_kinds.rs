@@ -11,7 +11,7 @@ use synod_scenario::model::Scenario;
 
 use super::*;
 use crate::applicability::why_inapplicable;
-use crate::fault_reach::{remove_fault_kind};
+use crate::fault_reach::remove_fault_kind;
 
 const STALE_DISK: &str = "negative/stale-disk";
 const AT_A_FOLLOWER: &str = "reads/at-an-isolated-follower";
