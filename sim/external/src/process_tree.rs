@@ -5,6 +5,9 @@ use std::fs;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
+
 use crate::Engine;
 
 /// The unit of the times in `/proc/PID/stat`.
@@ -63,8 +66,6 @@ fn own_time(_process: u32) -> Option<Duration> {
 
 /// Returns the CPU time of the children that `process` has waited for.
 fn reaped_time(process: u32) -> Option<Duration> {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // `cutime` and `cstime` are fields 16 and 17. Field 2 is the name, in parentheses.
-    let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(13).take(2);
-    fields.map(|ticks| Some(TICK * ticks.parse().ok()?)).sum()
+    let stat = Stat::from_file(format!("/proc/{process}/stat")).ok()?;
+    Some(TICK * u32::try_from(stat.cutime + stat.cstime).ok()?)
 }

@@ -3,6 +3,9 @@
 
 use std::time::Duration;
 
+use procfs_core::FromRead;
+use procfs_core::process::Status;
+
 /// Returns the user and system time of this process and of all children that it has waited for.
 pub(crate) fn cpu_time_with_children() -> Option<Duration> {
     #[cfg(unix)]
@@ -54,12 +57,7 @@ pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
 
 /// Returns the peak resident set size of this process in bytes. Linux only.
 pub fn own_peak_rss() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kibibytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    Some(kibibytes * 1024)
+    Some(Status::from_file("/proc/self/status").ok()?.vmhwm? * 1024)
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -3,6 +3,9 @@
 use std::path::Path;
 use std::time::Instant;
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
+
 use crate::Result;
 use crate::resp::Connection;
 use crate::synod::{Cluster, NODES};
@@ -77,11 +80,8 @@ fn repeat(port: u16, times: usize, exchanges: &[(&str, &str)]) -> Result {
 fn cpu_seconds(cluster: &Cluster) -> Result<f64> {
     let mut ticks = 0.0;
     for node in 0..NODES {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", cluster.pid(node)?))?;
-        let (_, fields) = stat.rsplit_once(')').ok_or("unknown format of /proc")?;
-        for field in fields.split_whitespace().skip(11).take(2) {
-            ticks += field.parse::<f64>()?;
-        }
+        let stat = Stat::from_file(format!("/proc/{}/stat", cluster.pid(node)?))?;
+        ticks += (stat.utime + stat.stime) as f64;
     }
     Ok(ticks / USER_HZ)
 }

@@ -11,6 +11,8 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 
 /// The unit of the times in `/proc`. Linux fixes `USER_HZ` at 100.
 const CLOCK_TICK: Duration = Duration::from_millis(10);
@@ -49,8 +51,7 @@ impl ProcessTree {
         let (mut ticks, mut pending) = (BTreeMap::new(), vec![self.root.id()]);
         while let Some(process) = pending.pop() {
             // A parent is read before its children, so a child that ends is not counted twice.
-            let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
-            if let Some(used) = parse_ticks(&stat)
+            if let Some(used) = ticks_of(process)
                 && ticks.insert(process, used).is_none()
             {
                 pending.extend(children(process));
@@ -91,24 +92,17 @@ fn children(process: u32) -> Vec<u32> {
     children
 }
 
-/// Sums `utime`, `stime`, `cutime` and `cstime`, which are fields 14 to 17 of `/proc/PID/stat`.
-fn parse_ticks(stat: &str) -> Option<u32> {
-    // Field 2 is the program's name in parentheses, which may contain any character.
-    let (_, from_third) = stat.rsplit_once(')')?;
-    let times = from_third.split_whitespace().skip(11).take(4);
-    times.map(|time| time.parse::<u32>().ok()).sum()
+/// Returns the time of `process`, and of the children that it has waited for.
+fn ticks_of(process: u32) -> Option<u32> {
+    let stat = Stat::from_file(format!("/proc/{process}/stat")).ok()?;
+    (stat.utime + stat.stime + (stat.cutime + stat.cstime).cast_unsigned())
+        .try_into()
+        .ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_four_times_follow_a_name_with_spaces_and_parentheses() {
-        let stat = "7 (a) b) R 1 7 7 0 -1 4194304 90 0 0 0 1000 200 30 4 20 0 1 0";
-        assert_eq!(parse_ticks(stat), Some(1234));
-        assert_eq!(parse_ticks(""), None);
-    }
 
     #[test]
     #[cfg(target_os = "linux")]

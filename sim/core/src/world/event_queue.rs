@@ -118,7 +118,7 @@ impl<T> EventQueue<T> {
     }
 
     /// Returns the number of entries.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.soon.len() + self.heap.len()
     }
 

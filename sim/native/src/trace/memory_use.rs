@@ -5,6 +5,8 @@ use std::{fs, io};
 
 use nix::sys::resource::{Resource, getrlimit};
 use nix::unistd::Pid;
+use procfs_core::FromRead;
+use procfs_core::process::StatM;
 
 use super::vdso::CLOCK_PAGE;
 use crate::error::RunnerError;
@@ -18,12 +20,8 @@ pub(super) fn address_space_limit() -> Option<u64> {
 }
 
 pub(super) fn resident_bytes(pid: Pid) -> io::Result<u64> {
-    let sizes = fs::read_to_string(format!("/proc/{pid}/statm"))?;
-    let pages = sizes
-        .split(' ')
-        .nth(1)
-        .and_then(|field| field.parse::<u64>().ok());
-    Ok(pages.unwrap_or(0) * PAGE)
+    let sizes = fs::read(format!("/proc/{pid}/statm"))?;
+    Ok(StatM::from_read(&sizes[..]).map_or(0, |it| it.resident) * PAGE)
 }
 
 pub(super) fn check_resident_size(pid: Pid) -> Result<(), RunnerError> {
