@@ -6,8 +6,6 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-use crate::membership::Generation;
-
 /// The address of a replica, below 63, so that a set of them fits in a [`NodeSet`]. The founders
 /// have consecutive ids from 0. Ids are displayed from 1: `NodeId(0)` is `r1`.
 ///
@@ -333,4 +331,14 @@ impl fmt::Display for Era {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }
+}
+
+/// Distinguishes the members that have used one [`NodeId`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct Generation(pub u32);
+
+impl Generation {
+    /// The generation of the members that founded the cluster. Every other member draws a random
+    /// generation at its first boot.
+    pub const FOUNDER: Self = Self(0);
 }

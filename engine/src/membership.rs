@@ -8,6 +8,7 @@ use std::fmt::{self, Display, Formatter};
 use synod_assert::limit;
 use synod_port::files::Bytes;
 
+pub use crate::ids::Generation;
 use crate::ids::{Era, NodeId, NodeSet, Slot};
 
 mod change;
@@ -47,16 +48,6 @@ pub struct MachineVersion(pub u16);
 impl MachineVersion {
     /// The version at which every log starts.
     pub const FIRST: Self = Self(1);
-}
-
-/// Distinguishes the members that have used one [`NodeId`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Generation(pub u32);
-
-impl Generation {
-    /// The generation of the members that founded the cluster. Every other member draws a random
-    /// generation at its first boot.
-    pub const FOUNDER: Self = Self(0);
 }
 
 /// The identity of a member. It belongs to one disk, and is never reused.

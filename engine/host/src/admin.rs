@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 pub use edit::MemberEdit;
-use protocol::{AdminReply, AdminRequest, BACKUP_FRAME_BYTES, Change, MAX_FRAME_BYTES};
+use protocol::{AdminReply, AdminRequest, Change, MAX_FRAME_BYTES};
 pub(crate) use server::serve;
 use synod_engine::membership::{ClusterVersion, MachineVersion};
 use tokio::task::JoinSet;
 
+use crate::backup::BACKUP_FRAME_BYTES;
 use crate::backup::{BackupInfo, BackupWriter};
 use crate::cluster::{Cluster, Secret};
 use crate::directory::write_new_file;

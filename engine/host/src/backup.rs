@@ -19,10 +19,12 @@ use synod_engine::io::Unsupported;
 use synod_engine::membership::MachineVersion;
 use synod_engine::streaming::StreamingStateMachine;
 
-use crate::admin::protocol::BACKUP_FRAME_BYTES;
 use crate::error::HostError;
 use crate::names::ClusterName;
 use crate::net::frames;
+
+/// The limit on a frame of a backup's state.
+pub(crate) const BACKUP_FRAME_BYTES: usize = 1 << 18;
 
 const MAGIC: &[u8; 8] = b"SYNODBAK";
 /// The newest format. It differs from format 1 only in that a build without machine versions refuses it.

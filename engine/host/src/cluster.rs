@@ -7,7 +7,6 @@ use std::io::Write;
 use std::path::Path;
 
 use ring::hmac;
-use ring::rand::{SecureRandom, SystemRandom};
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use serde::{Deserialize, Serialize};
 use synod_engine::ids::{ClusterId, NodeId};
@@ -17,6 +16,7 @@ use toml::de::DeTable;
 use crate::directory::{Directory, write_new_file};
 use crate::error::HostError;
 use crate::names::{Address, ClusterName, NodeName, ParseError};
+use crate::random::random;
 
 /// The version of cluster files and manifests.
 const FORMAT: u32 = 1;
@@ -183,15 +183,6 @@ pub(crate) enum ClusterError {
     ThreeSecrets,
     #[error("`sessions` must be 1 to 16,777,216")]
     SessionCount,
-}
-
-/// Returns bytes from the operating system's secure generator.
-pub(crate) fn random<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .expect("the operating system supplies random bytes");
-    bytes
 }
 
 /// Parses a TOML file with a `format` key. Errors never quote the file, which has a secret.

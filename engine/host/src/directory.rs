@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{AtFlags, Mode, OFlags, RenameFlags};
 use rustix::io::Errno;
 
-use crate::cluster::random;
 use crate::error::HostError;
+use crate::random::random;
 
 #[derive(Debug)]
 pub(crate) struct Directory {

@@ -51,6 +51,7 @@ mod names;
 pub mod net;
 mod node;
 pub mod offline;
+mod random;
 mod rotation;
 mod small_file;
 mod status;

@@ -36,15 +36,16 @@ use synod_adapter::settings::{EngineSettings, SubjectOption};
 use synod_engine::client::{
     Answer, Call, CallError, Cause, ClientAction, ClientCore, ClientOptions,
 };
-use synod_engine::codec::request::{decode_reply, encode_reply};
-use synod_engine::ids::{ClusterId, Incarnation, NodeId, Slot};
-use synod_engine::message::{Outcome, Reply, RequestId};
+use synod_engine::codec::request::decode_reply;
+use synod_engine::ids::{ClusterId, NodeId, Slot};
+use synod_engine::message::{Outcome, Reply};
 use synod_engine::read::Freshness;
 use synod_engine::time::{Mono, Span};
 use synod_linearizability::history::operation::Action;
 use synod_port::files::{Bytes, FileName};
 
 use self::health::HealthMonitor;
+use crate::no_space::NO_SPACE;
 use crate::paxos::application::APPLICATION;
 use crate::paxos::client_codec::{decode, encode};
 use crate::paxos::merged::OperationMerger;
@@ -56,9 +57,6 @@ const REQUEST: u8 = 1;
 const REPLY: u8 = 2;
 /// An epoch and its voters, which a node announces to its clients.
 const MEMBERS: u8 = 3;
-
-/// The start of a reply which says that an earlier `Busy` was for lack of disk space.
-const NO_SPACE: &[u8] = b"no space";
 
 /// The client's timeout, in maximum election timeouts. It is short, so that calls do time out.
 const CALL_TIMEOUTS: u64 = 3;
@@ -684,26 +682,6 @@ fn client_reply((_, session, sequence): Tag, result: Result<Answer, CallError>) 
         }
         Err(CallError::Unknown(_)) => ClientReply::refused(session, sequence, Refusal::SessionGone),
     }
-}
-
-/// Returns the frame with which a host passes on a refusal for lack of space.
-pub(crate) fn no_space_frame(to: RequestId) -> Bytes {
-    let busy = Reply {
-        to,
-        outcome: Outcome::Busy,
-    };
-    [
-        NO_SPACE,
-        &encode_reply(
-            &mut Vec::new(),
-            ClusterId(0),
-            NodeId(0),
-            Incarnation(0),
-            &busy,
-        ),
-    ]
-    .concat()
-    .into()
 }
 
 fn send(to: Node, kind: u8, frame: &[u8]) -> Output {

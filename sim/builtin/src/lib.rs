@@ -18,6 +18,7 @@
 
 pub mod abd;
 pub mod forwarding;
+mod no_space;
 pub mod paxos;
 pub mod primary_copy;
 pub mod workload;

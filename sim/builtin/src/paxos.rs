@@ -595,7 +595,7 @@ impl io::Sink for OutputSink<'_> {
         if self.host == HostKind::Server {
             self.push(io::Output::Reply {
                 to: client,
-                bytes: crate::forwarding::no_space_frame(request),
+                bytes: crate::no_space::no_space_frame(request),
             });
         } else if self.prepares {
             let to = self.connections[client.0 as usize];

@@ -28,7 +28,6 @@ pub mod checker;
 mod commit_index;
 mod committed_entries;
 pub mod convergence;
-pub(crate) mod cow_vec;
 pub(crate) mod durability;
 mod durable_prefix;
 pub(crate) mod exactly_once;

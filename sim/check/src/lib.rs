@@ -51,6 +51,7 @@
 //! ```
 
 pub mod checkers;
+mod cow_vec;
 mod feeds;
 pub mod panics;
 pub mod reason;

@@ -14,7 +14,7 @@ use synod_scenario::plan::run_length;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::result_folder::REPRO_FILE;
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::shrink::trial_runner::TargetFailure;
+use synod_sweep::shrink::trial::TargetFailure;
 use synod_sweep::source::{PlanSource, ReproMetadata};
 use synod_sweep::{Invocation, memory_limit, scenario_source, target_failure};
 

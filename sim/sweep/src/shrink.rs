@@ -26,5 +26,5 @@ pub mod search;
 pub(crate) mod search_threads;
 #[cfg(test)]
 mod tests;
-pub(crate) mod trial;
+pub mod trial;
 pub mod trial_runner;

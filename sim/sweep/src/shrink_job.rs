@@ -12,7 +12,8 @@ use crate::scenario_source::repro_section;
 use crate::shrink::repro_file::ReproWriter;
 use crate::shrink::search::ShrinkError;
 use crate::shrink::search::{Shrunk, shrink};
-use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+use crate::shrink::trial::TargetFailure;
+use crate::shrink::trial_runner::{TrialRunner, WorkDone};
 use crate::source::{Purpose, ReproMetadata};
 
 /// The result of a shrink job.

@@ -10,9 +10,6 @@ use crate::status::NodeStatus;
 
 /// The limit on a request or a reply.
 pub(crate) const MAX_FRAME_BYTES: usize = 1 << 17;
-/// The limit on a frame of a backup's state.
-pub(crate) const BACKUP_FRAME_BYTES: usize = 1 << 18;
-
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum AdminRequest {

@@ -8,7 +8,8 @@ use synod_engine::ids::Slot;
 use synod_engine::read::Freshness;
 use tokio::time::timeout;
 
-use super::protocol::{AdminReply, AdminRequest, BACKUP_FRAME_BYTES, MAX_FRAME_BYTES};
+use super::protocol::{AdminReply, AdminRequest, MAX_FRAME_BYTES};
+use crate::backup::BACKUP_FRAME_BYTES;
 use crate::backup::BackupInfo;
 use crate::host::HostHandle;
 use crate::net::{Stream, frames};

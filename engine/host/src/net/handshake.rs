@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::frames;
 use super::transport::{Stream, Target, Transport};
-use crate::cluster::{Secret, random};
+use crate::cluster::Secret;
 use crate::names::{Address, ClusterName, MemberName, NodeName};
+use crate::random::random;
 
 /// The lowest and the highest version of this protocol that the build speaks. The engine negotiates
 /// the cluster version itself.

@@ -26,7 +26,6 @@ use super::session_guard::SessionGuard;
 use super::watchdog::{Watchdog, WatchdogTimes};
 use crate::admin::protocol::{AdminReply, AdminRequest};
 use crate::clock::{self, Alarm};
-use crate::cluster::random;
 use crate::data_dir::Manifest;
 use crate::disk::{Completion, DiskThreads};
 use crate::error::HostError;
@@ -36,6 +35,7 @@ use crate::net::envelope::Notice;
 use crate::net::frames::Chunk;
 use crate::net::handshake::{Caller, Role, Welcome};
 use crate::net::{Outbox, Refusal, Transport};
+use crate::random::random;
 use crate::status::Counters;
 
 /// The interval of the loop's own periodic work.

@@ -1,7 +1,9 @@
 //! The error replies of a session.
 
-use super::session::MAX_COMMAND_BYTES;
 use crate::store::syntax::SyntaxError;
+
+/// The longest command or transaction. A slot holds one of these and a pipeline before it.
+pub(super) const MAX_COMMAND_BYTES: usize = 3 << 19;
 
 /// The reason why a session rejects a command. Clients parse the first word of its text.
 #[derive(Debug, thiserror::Error)]

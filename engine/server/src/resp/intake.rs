@@ -14,8 +14,8 @@ use synod_host::net::Outbox;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::error::MAX_COMMAND_BYTES;
 use super::request::parse;
-use super::session::MAX_COMMAND_BYTES;
 
 /// The room that a read gets at least.
 pub(super) const READ_BYTES: usize = 16 << 10;

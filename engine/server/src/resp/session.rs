@@ -5,13 +5,11 @@ use synod_host::{Call, CallError, Secret};
 
 use super::commands::{DEFAULT_USER, Login, Request, all_commands, interpret};
 use super::discovery::{Question, SWITCH_CHANNEL};
-use super::error::RequestError;
+use super::error::{MAX_COMMAND_BYTES, RequestError};
 use super::reply::Replies;
 use super::request::parse;
 use crate::store::{Command, CommandError, FeatureLevel, Operation, Response, syntax};
 
-/// The longest command or transaction. A slot holds one of these and a pipeline before it.
-pub(super) const MAX_COMMAND_BYTES: usize = 3 << 19;
 /// The longest command before the client has authenticated.
 const MAX_ANONYMOUS_BYTES: usize = 4 << 10;
 /// The bytes at which an operation takes no further pipelined commands, and at which replies must

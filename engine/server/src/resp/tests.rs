@@ -7,8 +7,9 @@ use synod_engine::membership::ClusterVersion;
 use synod_engine::state_machine::StateMachine;
 use synod_host::{Call, CallError, Cause, Secret};
 
+use super::error::MAX_COMMAND_BYTES;
 use super::error::RequestError;
-use super::session::{MAX_COMMAND_BYTES, Session, Step};
+use super::session::{Session, Step};
 use crate::store::Store;
 
 /// Passes `input` in pieces of `piece` bytes. Returns the replies, and `<closed>` at a close.

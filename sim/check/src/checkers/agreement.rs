@@ -11,10 +11,10 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::reference_model::reported_epoch::has_same_members;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
+use crate::cow_vec::CowVec;
 use crate::trace::event::Event;
 
 crate::reasons! {

@@ -19,8 +19,8 @@ use std::rc::Rc;
 use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
-use super::cow_vec::CowMap;
 use crate::checkers::signal::CheckResult;
+use crate::cow_vec::CowMap;
 use crate::trace::event::Outcome;
 
 crate::reasons! {

@@ -12,9 +12,9 @@ use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::appends::AppendChecker;
 use crate::checkers::checker::Checker;
-use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
+use crate::cow_vec::SessionTable;
 use crate::reason::FailureReason;
 
 crate::reasons! {

@@ -16,10 +16,10 @@ use synod_adapter::fact::value_hash;
 use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Return};
 
-use super::cow_vec::CowMap;
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, READ_INDEX, Signal, SignalMask, operation_at};
+use crate::cow_vec::CowMap;
 use crate::trace::event::Outcome;
 
 crate::reasons! {

@@ -12,9 +12,9 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask, replica_entry};
+use crate::cow_vec::CowVec;
 use crate::trace::pretty::Pretty;
 
 crate::reasons! {

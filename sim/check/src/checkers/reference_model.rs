@@ -36,11 +36,11 @@ use synod_adapter::time::Instant;
 
 use self::epochs::{Epochs, Quorum};
 use self::reported_epoch::ReportedEpoch;
-use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reported_logs::ReportedLogs;
 use crate::checkers::sent_promises::SentPromises;
 use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask, replica_entry};
 use crate::checkers::tallies::{Tallies, Tally, TallyError};
+use crate::cow_vec::CowVec;
 use crate::reason::FailureReason;
 use crate::trace::event::Event;
 

@@ -15,9 +15,9 @@ use synod_linearizability::history::operation::Return;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
+use crate::cow_vec::SessionTable;
 use crate::trace::event::Outcome;
 
 crate::reasons! {

@@ -15,11 +15,11 @@ use synod_adapter::fact::Fact;
 use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{
     CheckResult, READ_INDEX, Signal, SignalMask, operation_at, replica_entry,
 };
+use crate::cow_vec::SessionTable;
 use crate::trace::event::Outcome;
 
 crate::reasons! {

@@ -7,8 +7,8 @@
 use smallvec::SmallVec;
 use synod_adapter::ids::Node;
 
-use crate::checkers::cow_vec::CowVec;
 use crate::checkers::signal::PackedBallot;
+use crate::cow_vec::CowVec;
 
 /// The value proposed for a slot at one ballot, and the replicas that durably accepted it.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +32,7 @@ impl Tally {
 /// The reason why a proposal cannot be recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TallyError {
-    /// The slot is at or beyond [`INDEX_BOUND`](crate::checkers::cow_vec::INDEX_BOUND).
+    /// The slot is at or beyond [`INDEX_BOUND`](crate::cow_vec::INDEX_BOUND).
     OutOfReach,
     /// Another value was proposed in the slot at the same ballot.
     AnotherValue,

@@ -16,12 +16,12 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use synod_adapter::workload::Payloads;
 use synod_adapter::workload::{DynWorkload, OpaqueCall};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::observer::Observer;
-use crate::workload::log_replay::bytes_of;
 
 /// The size from which the latest lines become a chunk.
 const CHUNK_BYTES: usize = 1 << 16;
@@ -227,6 +227,14 @@ impl Observer for HistoryRecorder {
             _ => {}
         }
         ControlFlow::Continue(())
+    }
+}
+
+/// Returns the bytes of the result of an opaque operation.
+pub(crate) fn bytes_of(result: &Return) -> Text {
+    match result {
+        Return::Value(Some(bytes)) => Payloads::expand(bytes),
+        _ => Text::default(),
     }
 }
 

@@ -12,11 +12,11 @@ use synod_adapter::workload::{DynWorkload, OpaqueCall, Operation};
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 use synod_reports::aliases::MESSAGES;
 
-use crate::checkers::cow_vec::CowMap;
+use crate::cow_vec::CowMap;
 use crate::trace::event::{Event, Outcome};
 use crate::trace::event_record::{EventRecord, MessageContent, value_label};
+use crate::trace::history_recorder::bytes_of;
 use crate::trace::pretty::{Pretty, unnamed_value};
-use crate::workload::log_replay::bytes_of;
 
 /// The number of bytes after which a key or value is truncated.
 const SHOWN_MAX: usize = 24;

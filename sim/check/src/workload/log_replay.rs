@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_adapter::fact::value_hash;
 use synod_adapter::ids::Node;
 use synod_adapter::workload::{MachineEvent, OpaqueCall, Operation, OperationKind, Payloads};
-use synod_linearizability::history::operation::{Call, Return, Text};
+use synod_linearizability::history::operation::{Call, Text};
 
 use super::applied_log::{AppliedLog, Placement};
 use crate::checkers::checker::Checker;
@@ -26,6 +26,7 @@ use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::reason::FailureReason;
 use crate::trace::event::{Event, Outcome};
+use crate::trace::history_recorder::bytes_of;
 
 crate::reasons! {
     applied_other_write(node: Replica, write: Context, number: Number) =
@@ -309,13 +310,5 @@ impl Read {
         let [found, expected] = log.workload.show_difference(read, [&self.result, expected]);
         let (from, to) = (self.from as u64, count as u64);
         read_fits_no_state(log.workload.show(read), found, expected, from, to)
-    }
-}
-
-/// Returns the bytes of the result of an opaque operation.
-pub(crate) fn bytes_of(result: &Return) -> Text {
-    match result {
-        Return::Value(Some(bytes)) => Payloads::expand(bytes),
-        _ => Text::default(),
     }
 }

@@ -10,9 +10,9 @@ use synod_linearizability::history::operation::{Call, Text};
 use synod_linearizability::{Budget, CheckResult};
 use synod_reports::record::Verdict;
 
-use super::log_replay::bytes_of;
 use crate::reason::FailureReason;
 use crate::trace::event::{Event, Outcome, Stamp};
+use crate::trace::history_recorder::bytes_of;
 use crate::verdict::RunFailure;
 use crate::verdict::linearizability::LINEARIZABILITY;
 

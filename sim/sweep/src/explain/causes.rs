@@ -161,7 +161,8 @@ mod tests {
 
     use super::*;
     use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial_runner::{TargetFailure, WorkDone};
+    use crate::shrink::trial::TargetFailure;
+    use crate::shrink::trial_runner::WorkDone;
     use synod_core::known_names::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::form::Repro;

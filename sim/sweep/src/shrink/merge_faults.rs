@@ -142,7 +142,8 @@ fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+    use crate::shrink::trial::TargetFailure;
+    use crate::shrink::trial_runner::{TrialRunner, WorkDone};
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
     use synod_core::run::{RunSpec, run};

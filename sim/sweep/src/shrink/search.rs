@@ -16,7 +16,8 @@ use synod_scenario::plan::{Checks, Plan};
 use crate::shrink::amounts::Amount;
 use crate::shrink::repro_file::{ReproFile, SettingPath};
 use crate::shrink::search_threads::SearchThreads;
-use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
+use crate::shrink::trial::TargetFailure;
+use crate::shrink::trial_runner::{Candidate, TrialRunner, WorkDone};
 use crate::shrink::{edits, exposure};
 
 /// The maximum number of characters of the failure message in a title.

@@ -21,7 +21,8 @@ use crate::shrink::edits;
 use crate::shrink::labels::NEEDED;
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search::{Shrunk, shrink};
-use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
+use crate::shrink::trial::TargetFailure;
+use crate::shrink::trial_runner::{Candidate, TrialRunner, WorkDone};
 
 /// With [`BUG`], a request that is retried at a new leader is executed twice. That needs a leader
 /// change, and almost nothing else in this scenario.

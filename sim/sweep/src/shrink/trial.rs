@@ -5,7 +5,17 @@ use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::Exposure;
 use synod_reports::record::{RunRecord, Verdict};
 
-use super::trial_runner::TargetFailure;
+/// The failure that a candidate must reproduce.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TargetFailure {
+    /// The verdict.
+    pub class: Verdict,
+    /// The name of the failed check.
+    pub check: String,
+    /// What distinguishes failures of the same check: the source location of an assertion or panic,
+    /// the text of an expectation, or the check that failed inside an audit's fork.
+    pub site: Option<String>,
+}
 
 /// A run. It has a `failure` only if the verdict of its `record` is one.
 pub(crate) struct Trial {

@@ -19,22 +19,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search_threads::{self, Extent, STACK};
-use crate::shrink::trial::Trial;
+use crate::shrink::trial::{TargetFailure, Trial};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
-
-/// The failure that a candidate must reproduce.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct TargetFailure {
-    /// The verdict.
-    pub class: Verdict,
-    /// The name of the failed check.
-    pub check: String,
-    /// What distinguishes failures of the same check: the source location of an assertion or panic,
-    /// the text of an expectation, or the check that failed inside an audit's fork.
-    pub site: Option<String>,
-}
 
 /// A plan to try.
 #[derive(Clone, Debug)]
