@@ -11,21 +11,24 @@ use crate::choices::crash_point::CrashPoint;
 use crate::choices::{Branch, Strategy};
 use crate::conditions::ConditionForm;
 use crate::deserializer::{deserialize, take};
-use crate::fault::{FaultBudget, NonCoreFault};
+use crate::fault::FaultBudget;
 use crate::fault_template::{FaultTemplate, Toml};
 use crate::knobs::KnobsForm;
 use crate::layers::LayerForm;
 use crate::overrides::OverrideForm;
 use crate::problem::Problem;
-use crate::select::Replicas;
+pub use crate::settings::checks::ChecksForm;
+pub use crate::settings::clock::ClockForm;
+pub use crate::settings::cluster::ClusterForm;
 pub use crate::settings::disk::DiskForm;
 pub use crate::settings::engine::EngineForm;
 pub use crate::settings::network::NetworkForm;
+pub use crate::settings::phases::{EndForm, HealForm};
 pub use crate::settings::workload::{MixForm, WorkloadForm};
 use crate::step_form::{NemesisFaultForm, StepForm, read_list, take_faults_in};
 use crate::subject_form::SubjectForm;
-use crate::units::{Count, Drift, Offset, Rate, Time};
-use crate::value::{Choice, PerReplica, Ranged, TimeBounds};
+use crate::units::Time;
+use crate::value::{Choice, Ranged};
 
 /// An optional value with its span in the source.
 pub type Maybe<T> = Option<Spanned<T>>;
@@ -153,42 +156,6 @@ impl NemesisForm {
     }
 }
 
-macro_rules! section {
-    ($(#[$doc:meta])* $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* }) => {
-        $(#[$doc])*
-        #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
-        #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
-        pub struct $name { $($(#[$field_doc])* pub $field: Maybe<$type>,)* }
-    };
-}
-
-section!(
-    /// The `[cluster]` section: cluster size and protocol timeouts.
-    ClusterForm {
-        /// The number of replicas.
-        replicas: Ranged<Count>,
-        /// The initial voters.
-        voters: Replicas,
-        /// The software version with which the initial voters start.
-        version: Ranged<Count>,
-        /// The minimum and maximum election timeout.
-        election_timeout: TimeBounds,
-        /// The heartbeat interval.
-        heartbeat: Ranged<Time>,
-        /// The retransmission timeout.
-        retransmit: Ranged<Time>,
-    }
-);
-section!(
-    /// The `[clock]` section. Each value is drawn once per replica.
-    ClockForm {
-        /// The clock's rate error.
-        drift: PerReplica<Drift>,
-        /// The wall clock's offset from true time.
-        offset: PerReplica<Offset>,
-    }
-);
-
 form!(
     /// The `[nemesis]` section: random faults.
     NemesisForm {
@@ -199,43 +166,6 @@ form!(
         /// The faults to draw from.
         #[serde(default)]
         fault: Vec<Spanned<NemesisFaultForm>>,
-    }
-);
-section!(
-    /// The `[heal]` section: the end of the fault phase.
-    HealForm {
-        /// The time at which all faults end.
-        at: Ranged<Time>,
-        /// The replicas that are healed.
-        core: Core,
-        /// The permanent fault of the replicas outside the core.
-        others: Choice<NonCoreFault>,
-        /// The deadline for progress after the heal.
-        progress_within: Ranged<Time>,
-        /// The deadline for each client's first reply after the heal.
-        first_answer_within: Ranged<Time>,
-    }
-);
-section!(
-    /// The `[checks]` section.
-    ChecksForm {
-        /// The milestones that a sweep must reach.
-        milestones: Vec<String>,
-        /// The engine's `sometimes` assertions that must hold in a sweep.
-        sometimes: Vec<String>,
-        /// The check or failure class that is expected to fail.
-        fails: String,
-        /// The share of runs in which the expected failure must occur.
-        at_least: Ranged<Rate>,
-    }
-);
-section!(
-    /// The `[end]` section: limits on a run.
-    EndForm {
-        /// The limit on simulated time.
-        time: Ranged<Time>,
-        /// The limit on the number of events.
-        events: i64,
     }
 );
 

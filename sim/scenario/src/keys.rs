@@ -4,7 +4,7 @@
 //! `sim/docs/reference/scenario-keys.md` (`reference`) are all derived from it. This file has the
 //! top-level keys. Each fault declares its own keys in `kinds`.
 //!
-//! `settings` declares the keys of `[network]`, `[disk]`, `[workload]` and `[engine]`. To add any other key:
+//! `settings` declares the keys of the sections of settings. To add any other key:
 //!
 //! 1. Declare it here. Its doc comment is the text that users see.
 //! 2. Add a field to the table's serde struct, and use the field in `plan`. A test fails if the
@@ -15,7 +15,6 @@
 mod events;
 pub(crate) mod faults;
 mod reproducer;
-mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -141,7 +140,7 @@ pub static FILE: Table = Table::new(
         /// replicas = { pick = [3, 5] }
         /// election-timeout = "200ms..400ms"
         /// ```
-        "cluster": ValueKind::Table(&settings::CLUSTER);
+        "cluster": ValueKind::Table(&crate::settings::cluster::CLUSTER);
 
         /// Settings that are passed to the system under test. An engine ignores a setting that it
         /// does not have.
@@ -194,7 +193,7 @@ pub static FILE: Table = Table::new(
         /// drift = "-200ppm..200ppm"
         /// offset = ["0s", "50ms", "-50ms"]
         /// ```
-        "clock": ValueKind::Table(&settings::CLOCK);
+        "clock": ValueKind::Table(&crate::settings::clock::CLOCK);
 
         /// The random operations that clients invoke during the fault phase.
         ///
@@ -296,7 +295,7 @@ pub static FILE: Table = Table::new(
         /// at = "10s"
         /// core = "all"
         /// ```
-        "heal": ValueKind::Table(&settings::HEAL);
+        "heal": ValueKind::Table(&crate::settings::phases::HEAL);
 
         /// Coverage requirements and expected failures. The safety and liveness checks run without
         /// this section.
@@ -305,7 +304,7 @@ pub static FILE: Table = Table::new(
         /// [checks]
         /// milestones = ["leader-changed"]
         /// ```
-        "checks": ValueKind::Table(&settings::CHECKS);
+        "checks": ValueKind::Table(&crate::settings::checks::CHECKS);
 
         /// The limits on simulated time and events.
         ///
@@ -313,7 +312,7 @@ pub static FILE: Table = Table::new(
         /// [end]
         /// time = "90s"
         /// ```
-        "end": ValueKind::Table(&settings::END);
+        "end": ValueKind::Table(&crate::settings::phases::END);
 
         /// Forces the outcome of a single message or disk operation.
         ///

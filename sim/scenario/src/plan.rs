@@ -23,20 +23,23 @@ mod tests;
 pub(crate) mod timeline;
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Call;
 
 use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::Override;
 use crate::choices::{Branch, Strategy};
-use crate::fault::{Fault, FaultBudget, NonCoreFault, ProtocolStep, ReplicaTarget, TriggerEvent};
+use crate::fault::{Fault, FaultBudget, ProtocolStep, ReplicaTarget, TriggerEvent};
 use crate::kinds::Trait;
 use crate::knobs::KnobTable;
 
 pub use crate::expectations::{Expectation, ExpectedConfiguration, ExpectedLag, ExpectedValue};
+pub use crate::settings::checks::Checks;
+pub use crate::settings::clock::Clock;
+pub use crate::settings::cluster::Cluster;
 pub use crate::settings::disk::Disk;
 pub use crate::settings::network::Network;
+pub use crate::settings::phases::{Heal, RunLimits};
 pub use crate::settings::workload::{OperationMix, Workload};
 pub use entries::{EffectKey, EntryDraw};
 
@@ -196,27 +199,6 @@ impl Plan {
     }
 }
 
-/// The size and configuration of the cluster.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Cluster {
-    /// The number of replicas, from 1 to 9.
-    pub replicas: u8,
-    /// The engine's settings.
-    pub knobs: EngineSettings,
-    /// The initial voters in ascending order, or `None` for all replicas.
-    pub voters: Option<Vec<Node>>,
-    /// The software version with which the initial voters start, or `None` for the newest.
-    pub version: Option<u32>,
-}
-
-impl Cluster {
-    /// Returns the initial voters, in ascending order.
-    pub fn founders(&self) -> Vec<Node> {
-        let all = || (0..self.replicas).map(Node).collect();
-        self.voters.clone().unwrap_or_else(all)
-    }
-}
-
 /// A probability distribution of durations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Distribution {
@@ -252,15 +234,6 @@ impl Distribution {
             }
         }
     }
-}
-
-/// The initial error of one replica's clocks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Clock {
-    /// The rate error in parts per million of true time.
-    pub drift: i32,
-    /// The wall clock's offset from true time in nanoseconds.
-    pub offset: i64,
 }
 
 /// A fault at a fixed time.
@@ -400,49 +373,6 @@ pub enum ExpectedOutcome {
     Mismatch,
 }
 
-/// The end of the fault phase.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Heal {
-    /// When faults end.
-    pub at: Instant,
-    /// The core: the replicas that are healed and must make progress.
-    pub core: Vec<Node>,
-    /// The permanent state of the replicas outside the core.
-    pub others: NonCoreFault,
-    /// The time limit for the core to answer all requests after the heal.
-    pub progress_within: Span,
-    /// The time limit for each client's first request after the heal. An unlucky run may exceed it
-    /// without a bug.
-    pub first_answer_within: Span,
-}
-
-impl Heal {
-    /// Returns the default for [`Heal::first_answer_within`]: `4 * (waits + 4 * hop)`.
-    ///
-    /// - `waits` is the maximum election timeout, plus the client's attempt timeout, plus the batch
-    ///   delay, plus the longest lease.
-    /// - `hop` is the maximum time to deliver a full message, plus the longer of the slowest fsync
-    ///   and two of the slowest writes.
-    ///
-    /// With the built-in engine, the slowest of 3,000 runs of the default suite needed 70% of this
-    /// limit. One extra heartbeat interval therefore passes, and a recovery that takes twice as
-    /// long fails.
-    pub(crate) fn default_first_answer_limit(
-        knobs: &EngineSettings,
-        network: &Network,
-        disk: &Disk,
-        workload: &Workload,
-    ) -> Span {
-        let message = u64::from(knobs.message).saturating_mul(1_000_000_000);
-        let transfer = message.checked_div(network.bandwidth).unwrap_or(0);
-        let disk = disk.sync.longest().0.max(2 * disk.access.longest().0);
-        let hop = network.latency.longest().0 + transfer + disk;
-        let waits = knobs.election_timeout.1.0 + workload.attempt_timeout.0 + knobs.batch_delay.0;
-        let waits = waits + knobs.reads.longest_lease().0;
-        Span(4 * (waits + 4 * hop))
-    }
-}
-
 impl Plan {
     /// Returns the replicas outside the core.
     pub(crate) fn outside_core(&self) -> impl Iterator<Item = Node> {
@@ -488,28 +418,4 @@ impl Plan {
             self.budget = FaultBudget::None;
         }
     }
-}
-
-/// A scenario's requirements in addition to the standard checks.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Checks {
-    /// The milestones that must be reached in some run of a sweep, or in every run if the script
-    /// has no randomness.
-    pub milestones: Vec<String>,
-    /// The engine's `sometimes` assertions that must hold likewise.
-    pub sometimes: Vec<String>,
-    /// The name of the check that is expected to fail, as in the `negative/` scenarios.
-    pub expect_failure: Option<String>,
-    /// The minimum share of a sweep's runs, in parts per million, that must show the expected
-    /// failure.
-    pub at_least_ppm: u32,
-}
-
-/// The limits on a run's length.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct RunLimits {
-    /// The limit on simulated time.
-    pub time: Instant,
-    /// The limit on the number of events.
-    pub events: u64,
 }

@@ -1,4 +1,5 @@
-//! The sections whose keys are declared once: [`network`], [`disk`], [`workload`] and [`engine`].
+//! The sections of settings. Each has one file, with its keys, its type in the plan, its draw and its text in a
+//! reproducer.
 //!
 //! A row of `section!` gives a key's entry in the key table, its field in the raw form and in the plan, its
 //! draw, and its line in a reproducer:
@@ -10,10 +11,16 @@
 //!
 //! A new key takes the stream `named` and prints with `if_changed`, so that each seed and each reproducer stays
 //! as it is. The rows are in the order in which a reproducer has them, which must never change.
+//!
+//! A section whose keys depend on each other uses `section_form!`, and draws and prints them itself.
 
+pub(crate) mod checks;
+pub(crate) mod clock;
+pub(crate) mod cluster;
 pub(crate) mod disk;
 pub(crate) mod engine;
 pub(crate) mod network;
+pub(crate) mod phases;
 pub(crate) mod workload;
 
 use std::fmt::{self, Write};
@@ -154,6 +161,33 @@ fn if_changed<S, T: PartialEq>(out: &mut String, it: &Printed<'_, S, T>) -> fmt:
     }
 }
 
+/// Declares the key table of a section, with any `added` keys, and the form in which a file has the section.
+macro_rules! section_form {
+    (
+        $form:ident, $table:ident($title:literal $(, $added:expr)?);
+        $(
+            $(#[doc = $help:literal])+
+            $key:literal $field:ident: $syntax:ty = $kind:expr $(, $option:ident($($argument:expr),*))*;
+        )+
+    ) => {
+        pub(crate) static $table: $crate::key_types::Table = $crate::key_types::Table::new(
+            concat!("a key of `[", $title, "]`"),
+            $crate::key_types::concat_keys![
+                $crate::key_types::keys! { $($(#[doc = $help])+ $key: $kind $(, $option($($argument),*))*;)+ }
+                $(, $added)?
+            ],
+        );
+
+        #[doc = concat!("The `[", $title, "]` section, as a file has it.")]
+        #[derive(Clone, PartialEq, Eq, Debug, Default, serde::Deserialize)]
+        #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
+        pub struct $form {
+            $($(#[doc = $help])+ pub $field: $crate::form::Maybe<$syntax>,)+
+        }
+    };
+}
+use section_form;
+
 /// Declares a section. The keys under `others` have no field of their own in the plan, and their section draws
 /// and prints them. With `struct`, the macro also defines the plan's type, with any `fields` beyond the keys'.
 macro_rules! section {
@@ -196,28 +230,13 @@ macro_rules! section {
             $key:literal $field:ident: $syntax:ty $(, $option:ident($($argument:expr),*))*
                 => $type:ty, $stream:ident, $print:expr;
         )+}
-        others {$(
-            $(#[doc = $other_help:literal])+
-            $other_key:literal $other:ident: $other_syntax:ty = $kind:expr
-                $(, $other_option:ident($($other_argument:expr),*))*;
-        )*}
+        others {$($others:tt)*}
     ) => {
-        pub(crate) static $table: $crate::key_types::Table = $crate::key_types::Table::new(
-            concat!("a key of `[", $title, "]`"),
-            $crate::key_types::keys! {
-                $($(#[doc = $help])+
-                $key: <$syntax as super::Syntax<$type>>::KIND $(, $option($($argument),*))*;)+
-                $($(#[doc = $other_help])+
-                $other_key: $kind $(, $other_option($($other_argument),*))*;)*
-            },
-        );
-
-        #[doc = concat!("The `[", $title, "]` section, as a file has it.")]
-        #[derive(Clone, PartialEq, Eq, Debug, Default, serde::Deserialize)]
-        #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
-        pub struct $form {
-            $($(#[doc = $help])+ pub $field: $crate::form::Maybe<$syntax>,)+
-            $($(#[doc = $other_help])+ pub $other: $crate::form::Maybe<$other_syntax>,)*
+        super::section_form! {
+            $form, $table($title);
+            $($(#[doc = $help])+
+            $key $field: $syntax = <$syntax as super::Syntax<$type>>::KIND $(, $option($($argument),*))*;)+
+            $($others)*
         }
 
         impl $form {

@@ -2,32 +2,24 @@
 //! defaults of omitted keys.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
-use toml::Spanned;
 
 use crate::adaptive;
-use crate::check::EVENTS;
-use crate::choices::PPM_CERTAIN;
 use crate::client_step_form::AllowedOutcome;
-use crate::constants::{HEAL_AT, PROGRESS_WITHIN};
-use crate::fault::NonCoreFault;
 use crate::form::Maybe;
 use crate::model::{Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
 use crate::plan::entries::{self, EntryDraw};
-use crate::plan::faults::{Targets, draw_version};
+use crate::plan::faults::Targets;
 use crate::plan::rng::{PlanKey, PlanRng};
 use crate::plan::{
-    Checks, Clock, Cluster, ExpectedOutcome, Heal, HealScope, Plan, Route, RunLimits, Step,
-    TimedFault, Verb, When, timeline,
+    ExpectedOutcome, Heal, HealScope, Plan, Route, Step, TimedFault, Verb, When, timeline,
 };
 use crate::settings::engine::engine_settings;
-use crate::settings::{draw_or, workload};
+use crate::settings::{checks, clock, cluster, draw_or, phases, workload};
 use crate::step_form::HealScopeForm;
-use crate::units::Unit;
-use crate::value::{Choice, PerReplica};
+use crate::value::Choice;
 
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
 pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
@@ -69,7 +61,7 @@ fn draw_with_nemesis_entries(
     let allowed = draw_choice(&scenario.budget, PlanKey::Budget, dice);
     let budget = Budget::of(scenario, replicas, allowed, dice);
     let nodes: Vec<Node> = (0..replicas).map(Node).collect();
-    let (mut heal, mut end) = phases(scenario, budget.core.clone(), dice);
+    let (mut heal, mut end) = phases::draw(scenario, budget.core.clone(), dice);
     let workload = workload::draw(scenario, heal.at, dice);
     let targets = Targets {
         all: &nodes,
@@ -129,18 +121,18 @@ fn draw_with_nemesis_entries(
             .clone(),
         seed,
         strategy: draw_choice(&scenario.strategy, PlanKey::Strategy, dice),
-        cluster: cluster(scenario, replicas, knobs, dice),
+        cluster: cluster::draw(scenario, replicas, knobs, dice),
         knobs: crate::knobs::draw(&scenario.knobs, dice, replicas),
         network,
         disk,
-        clocks: clocks(scenario, replicas, dice),
+        clocks: clock::draw(scenario, replicas, dice),
         workload,
         setup,
         script,
         nemesis,
         budget: allowed,
         heal,
-        checks: checks(scenario, dice),
+        checks: checks::draw(scenario, dice),
         end,
         overrides: scenario.overrides.clone(),
         branches: scenario
@@ -163,130 +155,6 @@ fn draw_choice<T: Clone + Default>(
     value.as_ref().map_or_else(T::default, |value| {
         dice.stream(place, 0).choice(value.get_ref())
     })
-}
-
-fn cluster(
-    scenario: &Scenario,
-    replicas: u8,
-    knobs: EngineSettings,
-    dice: &mut PlanRng,
-) -> Cluster {
-    let form = &scenario.cluster;
-    let mut voters = form.voters.as_ref().map(|it| it.get_ref().0.clone());
-    if let Some(voters) = &mut voters {
-        voters.sort_unstable();
-    } else if scenario.follows_membership() {
-        // The victims were drawn for a budget that is enforced during the run. The plan must say so
-        // even if this seed, or a shrunk plan, has no change.
-        voters = Some((0..replicas).map(Node).collect());
-    }
-    let version = form.version.as_ref();
-    Cluster {
-        replicas,
-        knobs,
-        voters,
-        version: version
-            .map(|it| draw_version(it.get_ref(), &mut dice.stream(PlanKey::Version, 0))),
-    }
-}
-
-fn clocks(scenario: &Scenario, replicas: u8, dice: &mut PlanRng) -> Vec<Clock> {
-    let mut clock = |node: usize| Clock {
-        drift: i32::try_from(draw_per_replica(
-            &scenario.clock.drift,
-            PlanKey::Drift,
-            node,
-            dice,
-        ))
-        .expect("a validated drift fits in an i32"),
-        offset: draw_per_replica(&scenario.clock.offset, PlanKey::Offset, node, dice),
-    };
-    (0..usize::from(replicas)).map(&mut clock).collect()
-}
-
-fn draw_per_replica<U: Unit>(
-    value: &Maybe<PerReplica<U>>,
-    place: PlanKey,
-    node: usize,
-    dice: &mut PlanRng,
-) -> i64 {
-    let mut die = dice.stream(place, node);
-    match value.as_ref().map(Spanned::get_ref) {
-        None => 0,
-        Some(PerReplica::Each(ranged)) => die.value(ranged),
-        Some(PerReplica::List(list)) => list.get(node).map_or(0, |ranged| die.value(ranged)),
-    }
-}
-
-/// Draws the end of the fault phase and the limits on the run's length. `longer` scales both, but
-/// not the time limit for progress.
-fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut PlanRng) -> (Heal, RunLimits) {
-    let longer = u64::from(scenario.longer);
-    let time = scenario
-        .end
-        .time
-        .as_ref()
-        .map(|time| dice.stream(PlanKey::EndTime, 0).span(time.get_ref()));
-    let at = draw_or(
-        &scenario.heal.at,
-        PlanKey::HealAt,
-        time.map_or(Span(HEAL_AT.unsigned_abs()), |time| Span(time.0 / 3 * 2)),
-        dice,
-    );
-    let left = time.map_or(u64::MAX, |time| time.0.saturating_sub(at.0) / 4 * 3);
-    let progress_within = draw_or(
-        &scenario.heal.progress_within,
-        PlanKey::ProgressWithin,
-        Span(PROGRESS_WITHIN.unsigned_abs().min(left)),
-        dice,
-    );
-    let time = time
-        .unwrap_or(at + progress_within + Span::from_secs(10))
-        .max(at + progress_within);
-    let events = scenario
-        .end
-        .events
-        .as_ref()
-        .map_or(EVENTS.unsigned_abs(), |events| {
-            events.get_ref().unsigned_abs()
-        });
-    let others = scenario
-        .heal
-        .others
-        .as_ref()
-        .map_or(NonCoreFault::Gone, |others| {
-            dice.stream(PlanKey::Others, 0).choice(others.get_ref())
-        });
-    (
-        Heal {
-            at: Instant(at.0.saturating_mul(longer)),
-            core,
-            others,
-            progress_within,
-            first_answer_within: progress_within,
-        },
-        RunLimits {
-            time: Instant(time.0.saturating_mul(longer)),
-            events: events.saturating_mul(longer),
-        },
-    )
-}
-
-fn checks(scenario: &Scenario, dice: &mut PlanRng) -> Checks {
-    let form = &scenario.checks;
-    let expect_failure = form.fails.as_ref().map(|fails| fails.get_ref().clone());
-    let default_share = if expect_failure.is_some() {
-        PPM_CERTAIN
-    } else {
-        0
-    };
-    let names = |list: &Maybe<Vec<String>>| list.clone().map_or_else(Vec::new, Spanned::into_inner);
-    Checks {
-        milestones: names(&form.milestones),
-        sometimes: names(&form.sometimes),
-        expect_failure,
-        at_least_ppm: draw_or(&form.at_least, PlanKey::AtLeast, default_share, dice),
-    }
 }
 
 /// Draws the scenario's steps into `script`. Faults that do not wait for the previous step, such as

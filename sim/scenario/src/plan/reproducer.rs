@@ -15,12 +15,13 @@ use crate::choices::overrides::{
     DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
 use crate::choices::{Branch, Strategy};
-use crate::fault::{FaultBudget, NonCoreFault};
+use crate::fault::FaultBudget;
 use crate::form::{DiskForm, EngineForm, NetworkForm, Repro, WorkloadForm};
-use crate::plan::reproducer_steps::{format_entries, format_fault, write_step};
-use crate::plan::reproducer_values::{join, nodes, quoted, span, time, unit, unquoted_span, word};
+use crate::plan::reproducer_steps::{format_fault, write_step};
+use crate::plan::reproducer_values::{join, quoted, span, time, unit, word};
 use crate::plan::{Plan, TimedFault};
-use crate::units::{Drift, Offset, Rate, Size};
+use crate::settings::{checks, clock, cluster, phases};
+use crate::units::Size;
 
 /// Returns the reproducer of a plan, with a generated `title` and `why`.
 pub fn to_toml(plan: &Plan, repro: &Repro) -> String {
@@ -135,44 +136,9 @@ fn write(
     if plan.budget != FaultBudget::Survivable {
         writeln!(out, "\n[nemesis]\nbudget = {}", word(plan.budget))?;
     }
-    writeln!(out, "\n[heal]\nat = {}", time(plan.heal.at))?;
-    writeln!(
-        out,
-        "core = {}\nprogress-within = {}\nfirst-answer-within = {}",
-        nodes(&plan.heal.core),
-        span(plan.heal.progress_within),
-        span(plan.heal.first_answer_within)
-    )?;
-    if plan.heal.others != NonCoreFault::Gone {
-        writeln!(out, "others = {}", word(plan.heal.others))?;
-    }
-    let checks = &plan.checks;
-    if checks.milestones.len() + checks.sometimes.len() > 0 || checks.expect_failure.is_some() {
-        writeln!(out, "\n[checks]")?;
-    }
-    for (key, names) in [
-        ("milestones", &checks.milestones),
-        ("sometimes", &checks.sometimes),
-    ] {
-        if !names.is_empty() {
-            let names = names.iter().map(|name| quoted(name));
-            writeln!(out, "{key} = [{}]", join(names))?;
-        }
-    }
-    if let Some(fails) = &plan.checks.expect_failure {
-        writeln!(
-            out,
-            "fails = {}\nat-least = {}",
-            quoted(fails),
-            unit::<Rate>(plan.checks.at_least_ppm.into())
-        )?;
-    }
-    writeln!(
-        out,
-        "\n[end]\ntime = {}\nevents = {}",
-        time(plan.end.time),
-        plan.end.events
-    )?;
+    phases::write_heal(out, plan)?;
+    checks::write(out, plan)?;
+    phases::write_end(out, plan)?;
 
     for entry in &plan.overrides {
         write_override(out, entry)?;
@@ -216,26 +182,7 @@ fn format_crash_point(crash_point: &CrashPoint) -> String {
 
 fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let knobs = &plan.cluster.knobs;
-    let (low, high) = knobs.election_timeout;
-    writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
-    write_optional(out, "voters", plan.cluster.voters.as_deref().map(nodes))?;
-    for keys in &plan.setup {
-        writeln!(out, "{}", format_entries(&keys.spec).join("\n"))?;
-    }
-    write_optional(out, "version", plan.cluster.version)?;
-    writeln!(
-        out,
-        "election-timeout = \"{}..{}\"",
-        unquoted_span(low),
-        unquoted_span(high)
-    )?;
-    writeln!(
-        out,
-        "heartbeat = {}\nretransmit = {}",
-        span(knobs.heartbeat),
-        span(knobs.retransmit)
-    )?;
-
+    cluster::write(out, plan)?;
     EngineForm::write(out, knobs)?;
     crate::knobs::write(out, &plan.knobs)?;
     if !knobs.own.is_empty() {
@@ -251,20 +198,7 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         writeln!(out, "block = {}", unit::<Size>(knobs.block.into()))?;
     }
 
-    writeln!(
-        out,
-        "\n[clock]\ndrift = [{}]",
-        join(
-            plan.clocks
-                .iter()
-                .map(|clock| unit::<Drift>(clock.drift.into()))
-        )
-    )?;
-    writeln!(
-        out,
-        "offset = [{}]",
-        join(plan.clocks.iter().map(|clock| unit::<Offset>(clock.offset)))
-    )
+    clock::write(out, plan)
 }
 
 fn write_override(out: &mut String, entry: &Override) -> std::fmt::Result {
@@ -318,6 +252,10 @@ fn write_override(out: &mut String, entry: &Override) -> std::fmt::Result {
 }
 
 /// Writes `name = value`, or nothing if the value is `None`.
-fn write_optional(out: &mut String, name: &str, value: Option<impl Display>) -> std::fmt::Result {
+pub(crate) fn write_optional(
+    out: &mut String,
+    name: &str,
+    value: Option<impl Display>,
+) -> std::fmt::Result {
     value.map_or(Ok(()), |value| writeln!(out, "{name} = {value}"))
 }

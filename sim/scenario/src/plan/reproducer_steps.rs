@@ -119,7 +119,7 @@ pub(super) fn format_fault(fault: &Fault) -> String {
 }
 
 /// Formats each key of a fault with its value.
-pub(super) fn format_entries(spec: &FaultSpec) -> Vec<String> {
+pub(crate) fn format_entries(spec: &FaultSpec) -> Vec<String> {
     let entry = |(name, value): &(&str, Value)| {
         let key = spec.kind.keys().iter().find(|key| key.name == *name);
         let text = format_value(key.unwrap_or(&spec.kind.key).kind, value);
