@@ -15,8 +15,7 @@ pub(crate) use server::serve;
 use synod_engine::membership::{ClusterVersion, MachineVersion};
 use tokio::task::JoinSet;
 
-use crate::backup::BACKUP_FRAME_BYTES;
-use crate::backup::{BackupInfo, BackupWriter};
+use crate::backup::{BACKUP_FRAME_BYTES, BackupInfo, BackupWriter};
 use crate::cluster::{Cluster, Secret};
 use crate::directory::write_new_file;
 use crate::error::HostError;

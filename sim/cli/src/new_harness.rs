@@ -9,8 +9,7 @@ use synod_adapter::catalog;
 use synod_sweep::build;
 use synod_sweep::outputs::{NewFiles, is_out_of_space, resolve};
 
-use crate::terminal::CommandError;
-use crate::terminal::{print, print_stderr, shell_quote};
+use crate::terminal::{CommandError, print, print_stderr, shell_quote};
 use crate::{built_in_servers, exit};
 
 /// Arguments of `new-harness`.

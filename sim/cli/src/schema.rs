@@ -6,8 +6,7 @@ use synod_reports::schema::{EVENTS, RESULTS, SUMMARY};
 use synod_scenario::schema;
 
 use crate::exit;
-use crate::terminal::CommandError;
-use crate::terminal::print;
+use crate::terminal::{CommandError, print};
 
 /// Arguments of `schema`.
 #[derive(Args, Clone, Copy, Debug)]

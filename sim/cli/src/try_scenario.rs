@@ -10,12 +10,11 @@ use synod_reports::aliases::{CHECKS, COUNTERS, SCENARIOS};
 use synod_reports::table::{self, count, grouped};
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
-use synod_sweep::fault_reach;
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::source::Selection;
-use synod_sweep::{Invocation, scenario_source};
+use synod_sweep::{Invocation, fault_reach, scenario_source};
 
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::run_selector::{ambiguous_scenario_message, flags_for};

@@ -9,8 +9,7 @@ use synod_engine::read::Freshness;
 use tokio::time::timeout;
 
 use super::protocol::{AdminReply, AdminRequest, MAX_FRAME_BYTES};
-use crate::backup::BACKUP_FRAME_BYTES;
-use crate::backup::BackupInfo;
+use crate::backup::{BACKUP_FRAME_BYTES, BackupInfo};
 use crate::host::HostHandle;
 use crate::net::{Stream, frames};
 use crate::node::{Command, StateStream};

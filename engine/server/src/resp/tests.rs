@@ -7,8 +7,7 @@ use synod_engine::membership::ClusterVersion;
 use synod_engine::state_machine::StateMachine;
 use synod_host::{Call, CallError, Cause, Secret};
 
-use super::error::MAX_COMMAND_BYTES;
-use super::error::RequestError;
+use super::error::{MAX_COMMAND_BYTES, RequestError};
 use super::session::{Session, Step};
 use crate::store::Store;
 

@@ -16,8 +16,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use synod_adapter::workload::Payloads;
-use synod_adapter::workload::{DynWorkload, OpaqueCall};
+use synod_adapter::workload::{DynWorkload, OpaqueCall, Payloads};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::trace::event::{Event, Outcome, Stamp};

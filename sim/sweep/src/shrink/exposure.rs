@@ -9,8 +9,7 @@ use synod_core::run::SecondFaults;
 use synod_reports::record::RunRecord;
 use synod_scenario::plan::Plan;
 
-use crate::shrink::search::ShrinkError;
-use crate::shrink::search::{ShrinkSearch, round_trip_and_run};
+use crate::shrink::search::{ShrinkError, ShrinkSearch, round_trip_and_run};
 use crate::shrink::trial_runner::TrialRunner;
 
 /// Returns a plan that fails like `plan` without the audit, and its result. Turns the audit off in `case`.
