@@ -153,7 +153,8 @@ impl RunSpec {
         }
     }
 
-    fn checker(&self) -> RunChecker {
+    /// Returns the standard trace checkers for this run.
+    pub fn checker(&self) -> RunChecker {
         let replicas = self.plan.cluster.replicas;
         RunChecker::new(
             replicas,
@@ -214,10 +215,9 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
     }
     let name = || run_name(&spec.plan.scenario, spec.plan.seed);
     let _watched = spec.subject.runner().and_then(|it| it.watch_run(name()));
-    let new_checker = || spec.checker();
     // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
-        run_branching(spec, &new_checker)
+        run_branching(spec)
     } else {
         run_linear(spec)
     }
@@ -246,13 +246,13 @@ fn run_linear(spec: &RunSpec) -> RunOutcome {
 /// If a branch fails or is inconclusive, returns the outcome of replaying that branch from the
 /// start. Otherwise returns the trunk's outcome; if the trunk passed, its digest and coverage
 /// include all branches.
-fn run_branching(spec: &RunSpec, new_checker: &dyn Fn() -> RunChecker) -> RunOutcome {
-    let mut trunk = Run::start(spec, new_checker());
+fn run_branching(spec: &RunSpec) -> RunOutcome {
+    let mut trunk = Run::start(spec, spec.checker());
     let searched = branch_search::search(&mut trunk);
     if let Some(branches) = searched.failed {
         let mut replay = spec.clone();
         replay.plan.branches.clone_from(&branches);
-        let run = Run::completed(&replay, new_checker());
+        let run = Run::completed(&replay, spec.checker());
         let mut outcome = run.into_outcome(&replay);
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             let message = "a branch failed, but passed when it was replayed from the start; \

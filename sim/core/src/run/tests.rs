@@ -6,7 +6,7 @@ use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
 
-use self::broken_engine::{Broken, Defect};
+use self::broken_engine::{Defect, broken};
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
@@ -23,15 +23,11 @@ mod forks_and_branches;
 
 #[test]
 fn failure_that_does_not_replay_is_nondeterministic() {
-    static COPIED: Broken = Broken {
-        after: Span::from_millis(700),
-        defect: Defect::Fork { is_copy: false },
-    };
+    let copied = broken(Span::from_millis(700), Defect::Fork { is_copy: false });
     let spec = RunSpec {
         check_filter: CheckFilter::none(),
-        ..RunSpec::new(&Synod, testing::plan(3))
+        ..RunSpec::new(copied, testing::plan(3))
     };
-    let checker = || RunChecker::new(3, None, CheckScope::Client, CheckFilter::none());
-    let record = run_branching(&spec.with_subject(&COPIED), &checker).record;
+    let record = run_branching(&spec).record;
     assert_eq!(record.verdict, Verdict::Nondeterministic, "{record:?}");
 }

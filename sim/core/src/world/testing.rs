@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use synod_adapter::process::{CLUSTER_ID, ProbeLevel, Setup, Subject};
+use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::trace::observer::Observer;
 use synod_scenario::choices::SeededSource;
@@ -10,6 +10,7 @@ use synod_scenario::plan::Plan;
 pub(crate) use synod_scenario::plan::samples::{cut, plan, storm, with};
 
 use super::World;
+use crate::run::setup_of;
 
 /// Creates a world that runs the primary-copy engine.
 pub(crate) fn world<O: Observer>(plan: Plan, observer: O) -> World<O> {
@@ -19,11 +20,8 @@ pub(crate) fn world<O: Observer>(plan: Plan, observer: O) -> World<O> {
 /// Returns the settings for the replicas of `plan`, with no injected bug.
 pub(super) fn setup(plan: &Plan, probe: ProbeLevel) -> Setup {
     Setup {
-        cluster: CLUSTER_ID,
-        replicas: plan.cluster.replicas,
-        knobs: plan.cluster.knobs.clone(),
-        bug: None,
         probe,
+        ..setup_of(plan)
     }
 }
 

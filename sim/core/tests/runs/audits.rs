@@ -1,6 +1,6 @@
 //! Tests of the last-quorum audit.
 
-use super::broken_engine::{Broken, Defect};
+use super::broken_engine::{Defect, broken};
 use super::*;
 
 /// Checks that every read contains all appends acknowledged before it began.
@@ -95,20 +95,15 @@ fn appending(replicas: u8) -> Plan {
     plan
 }
 
+fn primary_copy_record(plan: Plan, seed: u64) -> RunRecord {
+    let spec = RunSpec::new(&PrimaryCopy, Plan { seed, ..plan });
+    run_with_checker(&spec, LostAppends::default()).record
+}
+
 #[test]
 fn audit_finds_a_write_held_by_only_one_replica() {
     // The audit must start in the short interval in which an append is on only one disk.
-    let of = |seed| {
-        let plan = Plan {
-            seed,
-            ..appending(3)
-        };
-        run_with_checker(
-            &spec(plan).with_subject(&PrimaryCopy),
-            LostAppends::default(),
-        )
-        .record
-    };
+    let of = |seed| primary_copy_record(appending(3), seed);
     let record = (0..20)
         .map(of)
         .find(|record| record.verdict.name() != "pass")
@@ -125,12 +120,8 @@ fn audit_finds_a_write_held_by_only_one_replica() {
         "{message}"
     );
     // A single replica is its own quorum.
-    let record = run_with_checker(
-        &spec(appending(1)).with_subject(&PrimaryCopy),
-        LostAppends::default(),
-    )
-    .record;
-    assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+    let record = primary_copy_record(appending(1), 1);
+    assert_passes(&record);
     assert!(record.audits > 0);
 }
 
@@ -204,31 +195,17 @@ fn violation_outside_an_audit_ends_the_run() {
     plan.nemesis =
         testing::with(&[(300, 2000, testing::cut(PartitionShape::IsolateLeader))]).nemesis;
     let checks: BTreeSet<String> = (0..20)
-        .filter_map(|seed| {
-            run_with_checker(
-                &spec(Plan {
-                    seed,
-                    ..plan.clone()
-                })
-                .with_subject(&PrimaryCopy),
-                LostAppends::default(),
-            )
-            .record
-            .check
-        })
+        .filter_map(|seed| primary_copy_record(plan.clone(), seed).check)
         .collect();
     assert!(checks.contains("lost-appends"), "{checks:?}");
 }
 
 #[test]
 fn an_audit_has_a_budget_of_events() {
-    static SPINS: Broken = Broken {
-        after: Span(1),
-        defect: Defect::Spin,
-    };
+    let spins = broken(Span(1), Defect::Spin);
     let mut plan = testing::plan(3);
     plan.end.events = 50_000;
-    let found = verdict(plan, &SPINS);
+    let found = verdict(plan, spins);
     assert_eq!(
         (found.0, &*found.1, &*found.2),
         (
@@ -240,20 +217,13 @@ fn an_audit_has_a_budget_of_events() {
     );
 }
 
-fn broken(defect: Defect) -> &'static Broken {
-    Box::leak(Box::new(Broken {
-        after: Span(1),
-        defect,
-    }))
-}
-
 #[test]
 fn a_livelock_in_an_audit_is_a_liveness_failure() {
     for (defect, replicas, text) in [
         (Defect::Spin, 1, "time did not advance"),
         (Defect::Echo, 3, "keep answering each other"),
     ] {
-        let (class, check, message) = verdict(testing::plan(replicas), broken(defect));
+        let (class, check, message) = verdict(testing::plan(replicas), broken(Span(1), defect));
         assert_eq!(
             (class, &*check),
             ("liveness", LAST_QUORUM_AUDIT),
@@ -270,7 +240,7 @@ fn a_halt_in_a_fork_fails_the_run_although_the_cluster_recovers() {
     let plan = testing::with(&Vec::from_iter(
         (1..150).map(|at| (at * 5, 1, pause.clone())),
     ));
-    let (_, check, message) = verdict(plan, broken(Defect::HaltInFork));
+    let (_, check, message) = verdict(plan, broken(Span(1), Defect::HaltInFork));
     assert_eq!(check, UNEXPLAINED_HALT, "{message}");
     assert!(
         message.contains("in a fork where all faults ended"),

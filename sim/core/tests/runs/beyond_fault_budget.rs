@@ -1,19 +1,13 @@
 //! Tests that beyond the corruption budget an engine may stop answering, but must not answer
 //! wrongly.
 
-use std::collections::BTreeSet;
-
-use synod_adapter::ids::Node;
 use synod_adapter::kit::durable_blob::DurableBlob;
 use synod_adapter::kit::frame::strip_checksum;
-use synod_adapter::process::{Input, Now, Output, Process};
 use synod_builtin::abd::Abd;
 use synod_port::files::DiskOk;
-use synod_scenario::fault::{Fault, FaultBudget, ReplicaTarget, UnsyncedSurvival};
-use synod_scenario::plan::OperationMix;
+use synod_scenario::fault::UnsyncedSurvival;
 
 use super::*;
-use synod_scenario::plan::samples as testing;
 
 /// The ABD register, modified so that a replica silently replaces a corrupt file with an empty state.
 #[derive(Clone, Copy, Debug)]
@@ -68,12 +62,10 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
             ..plan.clone()
         };
         let spec = RunSpec {
-            subject,
             checks: CheckScope::Client,
-            ..RunSpec::new(&Synod, plan)
+            ..RunSpec::new(subject, plan)
         };
-        let checker = RunChecker::new(3, subject.reader(), spec.checks, spec.check_filter.clone());
-        let record = run_with_checker(&spec.with_subject(subject), checker).record;
+        let record = run_with_checker(&spec, spec.checker()).record;
         let check = record.check.unwrap_or_default();
         (record.verdict.name().to_owned(), check)
     };

@@ -6,8 +6,12 @@ use super::*;
 
 /// The primary-copy engine, with a defect that starts at the time `after`.
 pub(super) struct Broken {
-    pub after: Span,
-    pub defect: Defect,
+    after: Span,
+    defect: Defect,
+}
+
+pub(super) fn broken(after: Span, defect: Defect) -> &'static Broken {
+    Box::leak(Box::new(Broken { after, defect }))
 }
 
 #[derive(Clone, Copy)]

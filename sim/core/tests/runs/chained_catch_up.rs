@@ -1,14 +1,7 @@
 //! Tests which replicas must catch up when the leader is outside the core and reaches only one core
 //! replica.
 
-use synod_adapter::ids::Node;
-use synod_adapter::process::{Input, Now, Output, Process};
-use synod_builtin::paxos::Synod;
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
-
 use super::*;
-use synod_core::known_names::names;
 
 /// Returns a scenario in which r3 leads, and reaches only r1 after the heal. By then, `laggard` has
 /// missed part of the log.
@@ -73,8 +66,7 @@ impl Subject for IgnoresCatchUp {
 /// Returns the replicas that the failure message reports as behind.
 fn blamed(subject: &'static IgnoresCatchUp, laggard: &str) -> Vec<&'static str> {
     let scenario = parse("chain", &chain(laggard), &[], &names()).expect("the scenario is valid");
-    let spec = RunSpec::new(&Synod, draw(&scenario, 0));
-    let record = run_with_checker(&spec.with_subject(subject), ()).record;
+    let record = unchecked(draw(&scenario, 0), subject);
     let message = record.message.unwrap_or_default();
     let is_behind = |node: &&str| message.contains(&format!("{node} has applied"));
     let blamed: Vec<_> = ["r1", "r2"].into_iter().filter(is_behind).collect();

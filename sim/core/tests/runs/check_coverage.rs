@@ -1,22 +1,16 @@
 //! Tests that each check counts its comparisons, and that a vacuous check is reported.
 
 use synod_adapter::fact::Fact;
-use synod_adapter::ids::Node;
 use synod_adapter::process::{
-    Acknowledgement, Claim, ClientCodec, ClientReply, MessageInfo, Process, Reader, Session,
+    Acknowledgement, Claim, ClientCodec, ClientReply, MessageInfo, Reader, Session,
 };
-use synod_adapter::time::Span;
 use synod_builtin::abd::Abd;
-use synod_builtin::paxos::Synod;
-use synod_linearizability::history::operation::{Action, Call};
 use synod_port::files::{Bytes, FileName};
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{ResourceUsage, VACUITY_RUNS_MIN};
 use synod_reports::tally::Tally;
-use synod_scenario::fault::{Fault, ReplicaTarget};
 
 use super::*;
-use synod_scenario::plan::samples as testing;
 
 /// The Paxos engine behind a defective or limited adapter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,12 +26,6 @@ enum Adapter {
     /// Cannot decode the engine's files.
     OpaqueFiles,
 }
-
-static NO_FACTS: Adapter = Adapter::NoFacts;
-static FALSE_COMMIT: Adapter = Adapter::FalseCommit;
-static FALSE_CORRUPTION: Adapter = Adapter::FalseCorruption;
-static GARBLED_CAS: Adapter = Adapter::GarbledCas;
-static OPAQUE_FILES: Adapter = Adapter::OpaqueFiles;
 
 struct AdapterProcess(Box<dyn Process>, Adapter);
 
@@ -139,17 +127,8 @@ fn record(subject: &'static dyn Subject) -> RunRecord {
 }
 
 fn record_of(subject: &'static dyn Subject, plan: Plan) -> RunRecord {
-    let checker = RunChecker::new(
-        plan.cluster.replicas,
-        subject.reader(),
-        CheckScope::All,
-        CheckFilter::default(),
-    );
-    let spec = RunSpec {
-        subject,
-        ..RunSpec::new(&Synod, plan)
-    };
-    let record = run_with_checker(&spec.with_subject(subject), checker).record;
+    let spec = RunSpec::new(subject, plan);
+    let record = run_with_checker(&spec, spec.checker()).record;
     assert_eq!(record.verdict, Verdict::Pass, "{record:?}");
     record
 }
@@ -235,7 +214,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
 
 #[test]
 fn missing_instrumentation_makes_checks_vacuous() {
-    let found = vacuous(record(&NO_FACTS));
+    let found = vacuous(record(&Adapter::NoFacts));
     for blind in ["agreement", "convergence", "prefix"] {
         assert!(found.iter().any(|name| name == blind), "{found:?}");
     }
@@ -247,7 +226,7 @@ fn a_kind_of_operation_that_is_never_answered_makes_a_sweep_vacuous() {
     // All requests time out before the heal. A request in flight at the heal must be answered.
     plan.workload.operations = 60;
     plan.workload.patience = Span::from_millis(300);
-    let record = record_of(&GARBLED_CAS, plan);
+    let record = record_of(&Adapter::GarbledCas, plan);
     let [put, cas] = ["put", "cas"].map(|kind| record.operations[kind]);
     assert!(put.answered > 0 && cas.sent > 0 && cas.answered == 0);
     assert_eq!(vacuous(record), ["cas"]);
@@ -257,8 +236,7 @@ fn a_kind_of_operation_that_is_never_answered_makes_a_sweep_vacuous() {
 fn requests_in_flight_at_the_heal_must_complete() {
     let mut plan = testing::plan(3);
     plan.workload.operations = 4_000;
-    let spec = RunSpec::new(&Synod, plan);
-    let record = run_with_checker(&spec.with_subject(&GARBLED_CAS), ()).record;
+    let record = unchecked(plan, &Adapter::GarbledCas);
     assert_eq!(record.check.as_deref(), Some("progress"));
     let message = record.message.expect("a failure has a message");
     assert!(
@@ -275,7 +253,7 @@ fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
         let record = record_of(subject, testing::with(&[(600, 400, jump.clone())]));
         record.faults.get("clock-jump").copied()
     };
-    assert_eq!((jumps(&Synod), jumps(&NO_FACTS)), (None, Some(3)));
+    assert_eq!((jumps(&Synod), jumps(&Adapter::NoFacts)), (None, Some(3)));
 }
 
 #[test]
@@ -289,7 +267,7 @@ fn campaign_command_counts_only_if_the_engine_supports_it() {
     };
     // The second command has no effect, because the replica already leads.
     assert_eq!(asked(&Synod), (Some(1), Some(2)));
-    assert_eq!(asked(&NO_FACTS).0, None);
+    assert_eq!(asked(&Adapter::NoFacts).0, None);
 }
 
 #[test]
@@ -298,12 +276,15 @@ fn black_box_checks_ignore_instrumentation() {
         let spec = RunSpec {
             checks,
             probe,
-            ..RunSpec::new(&Synod, testing::plan(3))
+            ..RunSpec::new(adapter, testing::plan(3))
         };
-        let record = run_with_checker(&spec.with_subject(adapter), ()).record;
+        let record = run_with_checker(&spec, ()).record;
         (record.verdict.name(), record.digest)
     };
-    for (adapter, by_facts) in [(&FALSE_COMMIT, "liveness"), (&FALSE_CORRUPTION, "safety")] {
+    for (adapter, by_facts) in [
+        (&Adapter::FalseCommit, "liveness"),
+        (&Adapter::FalseCorruption, "safety"),
+    ] {
         let all = verdict(adapter, CheckScope::All, ProbeLevel::Facts);
         let instrumented = verdict(adapter, CheckScope::Client, ProbeLevel::Facts);
         let plain = verdict(adapter, CheckScope::Client, ProbeLevel::BugsOnly);
@@ -340,7 +321,7 @@ fn black_box_engine_is_not_vacuous() {
 
 #[test]
 fn storage_checks_do_not_apply_if_the_files_cannot_be_decoded() {
-    let record = record(&OPAQUE_FILES);
+    let record = record(&Adapter::OpaqueFiles);
     for name in ["before-durable", "durability", "promises", "proposals"] {
         assert!(!record.checks.contains_key(name), "{name}");
     }
@@ -361,6 +342,6 @@ fn storage_checks_do_not_apply_if_the_files_cannot_be_decoded() {
 fn role_coverage_is_empty_without_instrumentation() {
     let full = record(&Synod);
     assert!(!full.deliveries.is_empty() && !full.cells.is_empty() && !full.states.is_empty());
-    let mute = record(&NO_FACTS);
+    let mute = record(&Adapter::NoFacts);
     assert!(mute.deliveries.is_empty() && mute.cells.is_empty() && mute.states.is_empty());
 }

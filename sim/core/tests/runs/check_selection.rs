@@ -1,25 +1,18 @@
 //! Tests of the names of checks, and of disabling checks.
 
-use super::broken_engine::{Broken, Defect};
+use super::broken_engine::{Defect, broken};
 use super::*;
 
 #[test]
 fn disabled_check_does_not_end_the_run() {
-    static REPORTS_CORRUPTION: Broken = Broken {
-        after: Span::from_millis(1200),
-        defect: Defect::HaltOnCorruption,
-    };
+    let reports_corruption = broken(Span::from_millis(1200), Defect::HaltOnCorruption);
     let kill = (1000, 500, Fault::on("kill", ReplicaTarget::All));
     let by = |names: &[&str], plan: Plan, subject: &'static dyn Subject| {
-        let record = run_with_checker(
-            &RunSpec {
-                check_filter: CheckFilter::only(names.iter().copied()),
-                ..spec(plan)
-            }
-            .with_subject(subject),
-            (),
-        )
-        .record;
+        let spec = RunSpec {
+            check_filter: CheckFilter::only(names.iter().copied()),
+            ..RunSpec::new(subject, plan)
+        };
+        let record = run_with_checker(&spec, ()).record;
         (record.verdict.name(), record.check.unwrap_or_default())
     };
     let stalls = |names: &[&str]| by(names, testing::plan(3), &Ping);
@@ -36,7 +29,7 @@ fn disabled_check_does_not_end_the_run() {
         by(
             names,
             testing::with(std::slice::from_ref(&kill)),
-            &REPORTS_CORRUPTION,
+            reports_corruption,
         )
     };
     assert_eq!(

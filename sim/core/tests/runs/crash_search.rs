@@ -4,7 +4,6 @@ use super::crash_plan::{by_audits, plan};
 use super::*;
 use synod_core::run::crash_points::*;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
-use synod_scenario::plan::samples as testing;
 
 fn survey(spec: &RunSpec, forks: u64) -> CrashSearchReport {
     let bounds = CrashSearchLimits { forks, failures: 1 };

@@ -1,13 +1,6 @@
 //! Tests that a run respects the quorums and the timeout multiplier that an engine declares.
 
-use synod_adapter::ids::Node;
-use synod_adapter::process::Process;
-use synod_adapter::time::Span;
-use synod_builtin::paxos::Synod;
-use synod_scenario::fault::{Fault, ReplicaTarget};
-
 use super::*;
-use synod_scenario::plan::samples as testing;
 
 /// The Paxos engine, with election timeouts multiplied by `slower` and with these declarations.
 struct Declared {
@@ -41,7 +34,7 @@ fn all_replicas(replicas: u8) -> Vec<Vec<Node>> {
 }
 
 fn record(subject: &'static Declared) -> RunRecord {
-    run_with_checker(&RunSpec::new(subject, testing::plan(3)), ()).record
+    unchecked(testing::plan(3), subject)
 }
 
 #[test]
@@ -88,7 +81,7 @@ fn core_is_enlarged_to_contain_a_declared_quorum() {
     let digest = |subject: &'static Declared, core: &[u8]| {
         let mut plan = testing::plan(3);
         plan.heal.core = core.iter().copied().map(Node).collect();
-        let record = run_with_checker(&RunSpec::new(subject, plan), ()).record;
+        let record = unchecked(plan, subject);
         assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
         record.digest
     };
@@ -126,9 +119,7 @@ fn disk_loss_excuses_a_stall_only_on_a_required_replica() {
             Fault::on("disk-loss", ReplicaTarget::Nodes(vec![Node(2)])),
         )]);
         plan.heal.core = vec![Node(0)];
-        run_with_checker(&RunSpec::new(subject, plan), ())
-            .record
-            .verdict
+        unchecked(plan, subject).verdict
     };
     assert_eq!(verdict(&NEEDS_R3), Verdict::Excused);
     assert_eq!(verdict(&NEEDS_R2), Verdict::Liveness);
@@ -156,11 +147,9 @@ fn timeout_multiplier_lets_a_slow_engine_pass() {
         let spec = RunSpec {
             timeout_multiplier: patience,
             check_filter: CheckFilter::only([LAST_QUORUM_AUDIT]),
-            ..RunSpec::new(&Synod, plan.clone())
+            ..RunSpec::new(&SLOW, plan.clone())
         };
-        run_with_checker(&spec.with_subject(&SLOW), ())
-            .record
-            .verdict
+        run_with_checker(&spec, ()).record.verdict
     };
     assert_eq!([1, 10].map(audited), [Verdict::Liveness, Verdict::Pass]);
 }

@@ -7,7 +7,7 @@ fn run_without_faults_passes() {
     for replicas in [1, 3, 5] {
         let outcome = run(&spec(testing::plan(replicas)));
         let record = &outcome.record;
-        assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+        assert_passes(record);
         assert!(
             record.client_operations >= 66 && record.audits >= 1,
             "{record:?}"

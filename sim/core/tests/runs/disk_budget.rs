@@ -24,9 +24,7 @@ impl<const BYTES: u64> Subject for Budgeted<BYTES> {
 
 fn failed_check(subject: &'static dyn Subject, at_budget: bool, mut plan: Plan) -> Option<String> {
     plan.disk.at_budget = at_budget;
-    run_with_checker(&spec(plan).with_subject(subject), ())
-        .record
-        .check
+    unchecked(plan, subject).check
 }
 
 #[test]

@@ -1,16 +1,10 @@
 //! Tests that a script's expectations can be enabled and disabled like any other check.
 
 use synod_builtin::abd::Abd;
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
 
 use super::*;
-use synod_core::known_names::names;
 
 const HEAD: &str = r#"
-format = 1
-title = "t"
-why = "w"
 [workload]
 operations = 20
 [[step]]
@@ -18,8 +12,7 @@ after = "1s"
 "#;
 
 fn plan(step: &str) -> Plan {
-    let scenario = parse("x", &format!("{HEAD}{step}"), &[], &names());
-    draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1)
+    plan_from(&format!("{HEAD}{step}"))
 }
 
 /// Runs `step` four times: with all checks, black-box checks, only `expectation`, and only
@@ -74,7 +67,7 @@ fn met_expectation_keeps_the_digest_and_is_counted_only_if_checked() {
 #[test]
 fn expectation_on_state_that_the_engine_hides_is_not_checked() {
     let checked = |step| {
-        let record = run_with_checker(&RunSpec::new(&Abd, plan(step)), ()).record;
+        let record = unchecked(plan(step), &Abd);
         record.checks.get(EXPECTATION).copied()
     };
     let no_leader = checked(r#"expect = { no-leader = "all", for = "1s" }"#);

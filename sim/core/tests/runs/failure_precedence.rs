@@ -3,18 +3,12 @@
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
 
 use super::*;
-use synod_core::known_names::names;
 
 /// A deposed primary answers a read after the client has already got an answer from another
 /// replica.
 const SECOND_ANSWER: &str = r#"
-format = 1
-title = "t"
-why = "w"
 subject = "primary_copy"
 [network]
 latency = "1ms"
@@ -46,9 +40,6 @@ core = ["r2", "r3"]
 
 /// An engine with split brain, and a recovery deadline too short to meet.
 const STALL: &str = r#"
-format = 1
-title = "t"
-why = "w"
 subject = "primary_copy"
 [workload]
 clients = 6
@@ -66,12 +57,10 @@ progress-within = "1ms"
 "#;
 
 fn checked(text: &str, seed: u64, by: &[&str]) -> RunOutcome {
-    let scenario = parse("x", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     run(&RunSpec {
-        subject: &PrimaryCopy,
         check_filter: CheckFilter::only(by.iter().copied()),
         record: Recording::EventLog,
-        ..RunSpec::new(&Synod, draw(&scenario, seed))
+        ..RunSpec::new(&PrimaryCopy, seeded_plan(text, seed))
     })
 }
 

@@ -1,12 +1,8 @@
 //! Tests that the fencing audit finds injected bugs, and passes correct code.
 
 use super::*;
-use synod_adapter::ids::Node;
-use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::checkers::scope::CheckScope;
-use synod_scenario::fault::{Fault, Partition, PartitionShape, ReplicaTarget};
-use synod_scenario::plan::{Distribution, HealScope, Plan, Verb, When};
+use synod_scenario::plan::Distribution;
 
 /// Returns a plan that isolates the leader five times.
 fn without_leader(replicas: u8, seed: u64) -> Plan {

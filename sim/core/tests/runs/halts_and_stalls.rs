@@ -1,15 +1,12 @@
 //! Tests of the verdicts for halts, stalls and exhausted budgets.
 
-use super::broken_engine::{Broken, Defect};
+use super::broken_engine::{Defect, broken};
 use super::scripts::scripted;
 use super::*;
 
 #[test]
 fn halt_on_corruption_is_excused_only_by_injected_corruption() {
-    static REPORTS_CORRUPTION: Broken = Broken {
-        after: Span::from_millis(1200),
-        defect: Defect::HaltOnCorruption,
-    };
+    let reports_corruption = broken(Span::from_millis(1200), Defect::HaltOnCorruption);
     let kill = (1000, 500, Fault::on("kill", ReplicaTarget::All));
     let rot = (
         900,
@@ -18,21 +15,18 @@ fn halt_on_corruption_is_excused_only_by_injected_corruption() {
     );
     let found = verdict(
         testing::with(std::slice::from_ref(&kill)),
-        &REPORTS_CORRUPTION,
+        reports_corruption,
     );
     assert_eq!((found.0, &*found.1), ("safety", "unexplained-halt"));
-    let found = verdict(testing::with(&[rot, kill]), &REPORTS_CORRUPTION);
+    let found = verdict(testing::with(&[rot, kill]), reports_corruption);
     assert_eq!((found.0, &*found.1), ("excused", "progress"), "{}", found.2);
     assert!(found.2.contains("of 2 clients completed a write"));
 }
 
 #[test]
 fn a_process_that_stops_the_clock_is_a_stall() {
-    static SPINS: Broken = Broken {
-        after: Span::from_millis(0),
-        defect: Defect::Spin,
-    };
-    let record = run_with_checker(&spec(testing::plan(3)).with_subject(&SPINS), ()).record;
+    let spins = broken(Span::from_millis(0), Defect::Spin);
+    let record = unchecked(testing::plan(3), spins);
     assert_eq!(record.verdict, Verdict::Liveness);
     assert_eq!(record.check.as_deref(), Some("progress"));
     assert!(record.events < 1_000_000, "{}", record.events);
@@ -44,12 +38,12 @@ fn a_process_that_stops_the_clock_is_a_stall() {
     // Having no corruption budget is no excuse. Without the progress check, the run is inconclusive.
     let mut plan = testing::plan(3);
     plan.budget = FaultBudget::None;
-    assert_eq!(verdict(plan, &SPINS).0, "liveness");
+    assert_eq!(verdict(plan, spins).0, "liveness");
     let unavailable_checks = RunSpec {
         check_filter: CheckFilter::only(["agreement"]),
         ..spec(testing::plan(3))
     };
-    let record = run_with_checker(&unavailable_checks.with_subject(&SPINS), ()).record;
+    let record = run_with_checker(&unavailable_checks.with_subject(spins), ()).record;
     assert_eq!(record.verdict, Verdict::Inconclusive);
     let message = record.message.unwrap_or_default();
     assert!(
@@ -60,13 +54,10 @@ fn a_process_that_stops_the_clock_is_a_stall() {
 
 #[test]
 fn unexplained_halt_fails_the_run_at_once() {
-    static HALTS: Broken = Broken {
-        after: Span::from_millis(1200),
-        defect: Defect::Halt,
-    };
+    let halts = broken(Span::from_millis(1200), Defect::Halt);
     // If the halt were ignored, the kill would restart the replica and the run would pass.
     let kill = (1500, 500, Fault::on("kill", ReplicaTarget::All));
-    let record = run_with_checker(&spec(testing::with(&[kill])).with_subject(&HALTS), ()).record;
+    let record = unchecked(testing::with(&[kill]), halts);
     assert_eq!(record.verdict, Verdict::Safety);
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds < 1.5, "{}", record.virtual_seconds);
@@ -76,7 +67,7 @@ fn unexplained_halt_fails_the_run_at_once() {
         1400,
         Fault::on("sync-failure", ReplicaTarget::All).with("rate", 1_000_000),
     );
-    let record = run_with_checker(&spec(testing::with(&[fails])).with_subject(&HALTS), ()).record;
+    let record = unchecked(testing::with(&[fails]), halts);
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds > 1.4, "{}", record.virtual_seconds);
 }

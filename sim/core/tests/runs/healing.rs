@@ -11,14 +11,8 @@ fn reachable_after_heal(others: NonCoreFault) -> [[bool; 2]; 3] {
         let mut plan = testing::plan(3);
         let soon = plan.heal.at + Span::from_millis(300);
         (plan.heal.core, plan.heal.others) = (core.map(Node).into(), others);
-        let outcome = run(&RunSpec {
-            record: Recording::EventLog,
-            ..spec(plan)
-        });
-        assert_eq!(
-            (outcome.record.verdict.name(), &outcome.record.message),
-            ("pass", &None)
-        );
+        let outcome = recorded(plan);
+        assert_passes(&outcome.record);
         lost |= outcome.record.faults.contains_key("partition");
         let (event_log, outside) = (&outcome.event_log, Node(outside));
         let killed = format!("{outside} is killed");
@@ -51,14 +45,8 @@ fn replicas_outside_the_core_can_stay_deaf_mute_or_chained() {
 fn replicas_outside_the_core_are_killed_by_default() {
     let mut plan = testing::plan(3);
     plan.heal.core = vec![Node(1), Node(2)];
-    let outcome = run(&RunSpec {
-        record: Recording::EventLog,
-        ..spec(plan)
-    });
-    assert_eq!(
-        (outcome.record.verdict.name(), &outcome.record.message),
-        ("pass", &None)
-    );
+    let outcome = recorded(plan);
+    assert_passes(&outcome.record);
     assert!(
         !outcome.record.faults.contains_key("kill"),
         "a kill by the heal must not count as a fault"

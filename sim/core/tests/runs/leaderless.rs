@@ -1,16 +1,13 @@
 //! Regression tests of the simulated clients against a leaderless engine.
 
 use synod_builtin::abd::Abd;
-use synod_scenario::library::Library;
-use synod_scenario::plan::draw::draw;
 
 use super::*;
-use synod_core::known_names::names;
 
 fn passes(name: &str, seed: u64) {
     let library = Library::open(None, &names()).unwrap_or_else(|error| panic!("{error}"));
     let scenario = library.get(name).unwrap_or_else(|error| panic!("{error}"));
-    let record = run_with_checker(&RunSpec::new(&Abd, draw(&scenario, seed)), ()).record;
+    let record = unchecked(draw(&scenario, seed), &Abd);
     assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
 }
 

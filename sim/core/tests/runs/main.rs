@@ -19,6 +19,7 @@ use synod_scenario::fault::{
     CrashTiming, Fault, FaultBudget, NonCoreFault, Partition, PartitionShape, ReplicaTarget, Side,
 };
 use synod_scenario::library::Library;
+use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{
     Expectation, ExpectedOutcome, HealScope, OperationMix, Step as PlanStep, Verb, When,
@@ -83,16 +84,36 @@ fn spec(plan: Plan) -> RunSpec {
 
 /// Returns the plan of a scenario with these keys.
 fn plan_from(keys: &str) -> Plan {
+    seeded_plan(keys, 1)
+}
+
+fn seeded_plan(keys: &str, seed: u64) -> Plan {
     let text = format!("format = 1\ntitle = 't'\nwhy = 'w'\n{keys}");
-    draw(
-        &synod_scenario::load::parse("x", &text, &[], &names()).expect("the keys are valid"),
-        1,
-    )
+    let scenario = parse("x", &text, &[], &names());
+    draw(&scenario.unwrap_or_else(|error| panic!("{error}")), seed)
+}
+
+/// Runs `plan` on the Paxos engine, and records its event log.
+fn recorded(plan: Plan) -> RunOutcome {
+    run(&RunSpec {
+        record: Recording::EventLog,
+        ..spec(plan)
+    })
+}
+
+/// Runs `plan` without trace checkers.
+fn unchecked(plan: Plan, subject: &'static dyn Subject) -> RunRecord {
+    run_with_checker(&RunSpec::new(subject, plan), ()).record
+}
+
+#[track_caller]
+fn assert_passes(record: &RunRecord) {
+    assert_eq!((record.verdict, &record.message), (Verdict::Pass, &None));
 }
 
 /// Runs `plan` without trace checkers. Returns the verdict, the check and the message.
 fn verdict(plan: Plan, subject: &'static dyn Subject) -> (&'static str, String, String) {
-    let record = run_with_checker(&spec(plan).with_subject(subject), ()).record;
+    let record = unchecked(plan, subject);
     (
         record.verdict.name(),
         record.check.unwrap_or_default(),

@@ -1,7 +1,5 @@
 //! Tests of the heal, the fault budget and the audits while the membership changes.
 
-use synod_scenario::load::parse;
-
 use super::*;
 
 /// Steps that move the cluster from r1, r2 and r3 to r4, r5 and r6.
@@ -38,18 +36,10 @@ at = "3s"
     draw(&scenario, 1)
 }
 
-fn recorded(plan: Plan) -> RunOutcome {
-    run(&RunSpec {
-        record: Recording::EventLog,
-        ..spec(plan)
-    })
-}
-
 #[track_caller]
 fn passing(plan: Plan) -> RunOutcome {
     let outcome = recorded(plan);
-    let record = &outcome.record;
-    assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+    assert_passes(&outcome.record);
     outcome
 }
 
@@ -210,7 +200,7 @@ fn digest_depends_neither_on_the_probe_level_nor_on_the_checks() {
             ..spec(plan.clone())
         };
         let record = run(&spec).record;
-        assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+        assert_passes(&record);
         record.digest
     };
     let full = digest(ProbeLevel::Full, CheckScope::All, CheckFilter::default());
@@ -238,12 +228,11 @@ fn engine_without_facts_or_a_reader_is_healed_and_audited_by_its_configuration()
     let spec = RunSpec {
         probe: ProbeLevel::Nothing,
         record: Recording::EventLog,
-        ..spec(plan_with(MOVE, r#"core = ["r5", "r6"]"#))
+        ..RunSpec::new(&Opaque, plan_with(MOVE, r#"core = ["r5", "r6"]"#))
     };
-    let checker = RunChecker::new(6, None, CheckScope::All, CheckFilter::default());
-    let outcome = run_with_checker(&spec.with_subject(&Opaque), checker);
+    let outcome = run_with_checker(&spec, spec.checker());
     let record = &outcome.record;
-    assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+    assert_passes(record);
     assert_eq!(core_of(&outcome), "r5, r6");
     assert!(record.checks[LAST_QUORUM_AUDIT] >= 3, "{:?}", record.checks);
 }

@@ -1,7 +1,5 @@
 //! Tests of the simulated operator's rules, with the built-in engine.
 
-use synod_scenario::load::parse;
-
 use super::*;
 
 /// Returns a short plan with these keys of `[cluster]`, and one step for each line of `steps`. `;`
@@ -9,18 +7,15 @@ use super::*;
 fn plan(cluster: &str, steps: &str) -> Plan {
     let step = |line: &str| format!("[[step]]\n{}\n", line.replace(';', "\n"));
     let steps: String = steps.lines().map(step).collect();
-    let text = format!(
-        "format = 1\ntitle = 't'\nwhy = 'w'\nworkload.operations = 30\nheal.at = '2s'\n\
-         [cluster]\n{cluster}\n{steps}"
-    );
-    let scenario = parse("x", &text, &[], &names());
-    draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1)
+    plan_from(&format!(
+        "workload.operations = 30\nheal.at = '2s'\n[cluster]\n{cluster}\n{steps}"
+    ))
 }
 
 /// Runs a plan that must pass. Returns how often each of `effects` occurred.
 fn effects<const N: usize>(cluster: &str, steps: &str, effects: [&str; N]) -> [u64; N] {
     let record = run(&spec(plan(cluster, steps))).record;
-    assert_eq!((record.verdict, &record.message), (Verdict::Pass, &None));
+    assert_passes(&record);
     effects.map(|effect| record.faults.get(effect).copied().unwrap_or(0))
 }
 
@@ -132,7 +127,7 @@ fn cancelled_change_ends_its_epoch_and_every_result_is_checked() {
         steps,
     )))
     .record;
-    assert_eq!((record.verdict, &record.message), (Verdict::Pass, &None));
+    assert_passes(&record);
     assert_eq!(record.faults.get("reconfigure"), Some(&1));
     assert!(record.checks[OPERATOR] >= 2, "{:?}", record.checks);
 }

@@ -1,16 +1,9 @@
 //! Tests of overrides, which fix the outcome of one named message or disk operation.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::sync::Mutex;
 
 use super::recording_choices::{Log, RecordingChoices};
-use synod_adapter::ids::{Client, Endpoint, Node};
-use synod_adapter::time::{Instant, Span};
-use synod_builtin::paxos::Synod;
-use synod_builtin::primary_copy::PrimaryCopy;
-use synod_check::trace::event::{Event, Stamp};
-use synod_check::trace::observer::Observer;
+use synod_adapter::ids::Endpoint;
 
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check as linearizability;
@@ -18,13 +11,11 @@ use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_scenario::choices::overrides::{
     DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, SeededSource, Topic};
-use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, Topic};
 use synod_scenario::plan::{Distribution, Network};
 
 use super::*;
 use synod_core::world::counters::Effect;
-use synod_scenario::plan::samples as testing;
 
 /// Records the name of every message, by link and in send order.
 #[derive(Clone, Default)]
@@ -321,10 +312,9 @@ fn audit_covers_an_acknowledgement_that_was_sent_but_lost() {
             .flat_map(|(from, to)| (1..1000).map(move |nth| reply((from, to, nth))))
             .collect();
         let spec = RunSpec {
-            subject: &PrimaryCopy,
             checks: CheckScope::Client,
             record: Recording::EventLog,
-            ..RunSpec::new(&Synod, plan)
+            ..RunSpec::new(&PrimaryCopy, plan)
         };
         run(&spec)
     };
@@ -385,14 +375,7 @@ fn override_takes_precedence_over_slowness_faults() {
     plan.workload.operations = 0;
     let effects = |plan: &Plan| {
         let world = fault_phase(plan, Box::new(SeededSource::new(plan.seed)), ());
-        let of = |one| {
-            let (effects, _) = world.counters();
-            effects
-                .filter(|(effect, _)| *effect == one)
-                .map(|(_, count)| count)
-                .sum::<u64>()
-        };
-        [Effect::SlowDisk, Effect::SlowLink, Effect::Override].map(of)
+        [Effect::SlowDisk, Effect::SlowLink, Effect::Override].map(|it| world.effects(it))
     };
     let [disk, link, none] = effects(&plan);
     assert!(disk > 0 && link > 0 && none == 0);

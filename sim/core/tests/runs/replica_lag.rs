@@ -2,16 +2,10 @@
 
 use synod_builtin::abd::Abd;
 use synod_check::trace::event_log::{LogDepth, text_of};
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
 
 use super::*;
-use synod_core::known_names::names;
 
 const HEAD: &str = r#"
-format = 1
-title = "t"
-why = "w"
 [workload]
 clients = 2
 operations = 300
@@ -37,11 +31,10 @@ fn expect_lag(slots: &str) -> String {
 }
 
 fn outcome(steps: &[&str], seed: u64, probe: ProbeLevel) -> RunOutcome {
-    let text = HEAD.to_owned() + &steps.concat();
-    let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
+    let plan = seeded_plan(&(HEAD.to_owned() + &steps.concat()), seed);
     run(&RunSpec {
         probe,
-        ..RunSpec::new(&Synod, draw(&scenario, seed))
+        ..spec(plan)
     })
 }
 
@@ -59,12 +52,7 @@ fn step_waits_for_a_replica_to_fall_behind_and_to_catch_up() {
         let steps = [CUT, &far, HEALED, &near];
         let outcomes = [ProbeLevel::Nothing, ProbeLevel::Full].map(|probe| {
             let outcome = outcome(&steps, seed, probe);
-            assert_eq!(
-                outcome.record.verdict,
-                Verdict::Pass,
-                "{:?}",
-                outcome.record
-            );
+            assert_passes(&outcome.record);
             outcome.record.digest
         });
         assert_eq!(
@@ -88,31 +76,15 @@ fn lag_expectation_fails_if_the_lag_is_too_small_or_too_large() {
 
 #[test]
 fn lag_expectation_passes_if_the_files_cannot_be_decoded() {
-    let text = HEAD.to_owned() + &expect_lag("20..all");
-    let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let outcome = run_with_checker(&RunSpec::new(&Abd, draw(&scenario, 1)), ());
-    assert_eq!(
-        outcome.record.verdict,
-        Verdict::Pass,
-        "{:?}",
-        outcome.record
-    );
+    let plan = plan_from(&(HEAD.to_owned() + &expect_lag("20..all")));
+    assert_passes(&unchecked(plan, &Abd));
 }
 
 /// Returns the event log of a passing run, with `head` inserted before `steps`.
 fn event_log(head: &str, steps: &[&str], seed: u64) -> String {
     let text = HEAD.to_owned() + head + &steps.concat();
-    let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let outcome = run(&RunSpec {
-        record: Recording::EventLog,
-        ..RunSpec::new(&Synod, draw(&scenario, seed))
-    });
-    assert_eq!(
-        outcome.record.verdict,
-        Verdict::Pass,
-        "{:?}",
-        outcome.record
-    );
+    let outcome = recorded(seeded_plan(&text, seed));
+    assert_passes(&outcome.record);
     text_of(&outcome.event_log, LogDepth::Story)
 }
 

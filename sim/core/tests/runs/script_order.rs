@@ -1,16 +1,10 @@
 //! Tests that script steps run in their written order, including steps with `at` or `hold`.
 
 use synod_check::trace::event_log::{LogDepth, text_of};
-use synod_scenario::load::parse;
-use synod_scenario::plan::draw::draw;
 
 use super::*;
-use synod_core::known_names::names;
 
 const AT_AND_HOLD: &str = r#"
-format = 1
-title = "t"
-why = "w"
 [[step]]
 expect = { leader = "any", within = "1s" }
 [[step]]
@@ -28,17 +22,8 @@ time = "10s"
 
 #[test]
 fn a_step_with_a_time_and_a_hold_keeps_its_place() {
-    let scenario = parse("x", AT_AND_HOLD, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let outcome = run(&RunSpec {
-        record: Recording::EventLog,
-        ..RunSpec::new(&Synod, draw(&scenario, 1))
-    });
-    assert_eq!(
-        outcome.record.verdict,
-        Verdict::Pass,
-        "{:?}",
-        outcome.record
-    );
+    let outcome = recorded(plan_from(AT_AND_HOLD));
+    assert_passes(&outcome.record);
     let log = text_of(&outcome.event_log, LogDepth::Story);
     let at = |text: &str| {
         log.find(text)
@@ -50,9 +35,6 @@ fn a_step_with_a_time_and_a_hold_keeps_its_place() {
 
 /// The election timeouts are too long for an election within 500 ms.
 const PARTED: &str = r#"
-format = 1
-title = "t"
-why = "w"
 [cluster]
 election-timeout = "3s..4s"
 [workload]
@@ -71,8 +53,7 @@ time = "30s"
 
 #[test]
 fn isolated_leader_is_not_among_the_others() {
-    let scenario = parse("x", PARTED, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let record = run(&RunSpec::new(&Synod, draw(&scenario, 1))).record;
+    let record = run(&spec(plan_from(PARTED))).record;
     let message = record.message.unwrap_or_default();
     assert_eq!(record.verdict, Verdict::Expectation, "{message}");
     assert!(

@@ -6,7 +6,7 @@ fn record(steps: &str) -> RunRecord {
     let plan = plan_from(&format!(
         "workload = {{ operations = 1, keys = 30, value-size = '1KiB', mix = {{ get = 1 }} }}\nheal.at = '6s'\nengine.snapshot = 0\n{steps}"
     ));
-    run_with_checker(&spec(plan), ()).record
+    unchecked(plan, &Synod)
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Tests that a replica which stops taking part fails the run, unless lost data forces it to.
 
 use synod_adapter::process::Claim;
-use synod_scenario::load::parse;
 
 use super::*;
 
@@ -54,14 +53,11 @@ impl Subject for Stuck {
 /// Returns a plan that r1 leads, and whose heal does not need r3.
 fn plan(faults: &str, seed: u64) -> Plan {
     let text = format!(
-        "format = 1\ntitle = 't'\nwhy = 'w'\ncluster.replicas = 3\nengine.scrub = '0s'\n\
+        "cluster.replicas = 3\nengine.scrub = '0s'\n\
          workload.operations = 30\nheal = {{ at = '3s', core = ['r1', 'r2'], progress-within = '2s' }}\n\
          [[step]]\ncampaign = 'r1'\n{faults}"
     );
-    draw(
-        &parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}")),
-        seed,
-    )
+    seeded_plan(&text, seed)
 }
 
 #[test]

@@ -1,28 +1,17 @@
 //! Tests of targeted faults: each affects exactly the selected messages, and a held-back message is
 //! delivered when its trigger fires.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
-
-use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::ids::Endpoint;
 use synod_adapter::process::{Claim, ClientReply};
-use synod_adapter::time::{Instant, Span};
-use synod_builtin::paxos::Synod;
-use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::fault::FaultStage;
-use synod_check::trace::observer::Observer;
 
-use synod_scenario::choices::{PPM_CERTAIN, SeededSource};
-use synod_scenario::fault::{
-    CrashTiming, Fault, Partition, ProtocolStep, ReleaseEvent, ReplicaTarget, Side, TriggerEvent,
-    UnsyncedSurvival,
-};
+use synod_scenario::choices::PPM_CERTAIN;
+use synod_scenario::fault::{ProtocolStep, ReleaseEvent, TriggerEvent, UnsyncedSurvival};
 use synod_scenario::plan::Distribution;
 use synod_scenario::value::Keyword;
 
 use super::*;
 use synod_core::world::counters::Effect;
-use synod_scenario::plan::samples as testing;
 
 const LATENCY: Span = Span::from_millis(1);
 

@@ -47,11 +47,9 @@ fn failure(subject: &'static dyn Subject, step: &str) -> Option<String> {
     let text = format!(
         "format = 1\ntitle = 't'\nwhy = 'w'\nworkload.operations = 30\nheal = {{ at = '3s', core = 'all' }}\n{step}"
     );
-    let mut spec = RunSpec::new(&Synod, draw(&parse("x", &text, &[], &names()).unwrap(), 1));
+    let mut spec = RunSpec::new(subject, draw(&parse("x", &text, &[], &names()).unwrap(), 1));
     spec.check_filter = synod_check::checkers::filter::CheckFilter::only(["progress"]);
-    run_with_checker(&spec.with_subject(subject), ())
-        .record
-        .message
+    run_with_checker(&spec, ()).record.message
 }
 
 #[test]

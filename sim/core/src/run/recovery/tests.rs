@@ -13,6 +13,7 @@ use synod_scenario::plan::{OperationMix, Plan};
 
 use crate::run::state::{Phase, Run};
 use crate::run::{RunSpec, run_with_checker};
+use crate::world::counters::Milestone;
 use crate::world::testing;
 
 /// The ABD register, modified to ignore clients for 1.2 s after the heal. Unless `always` is set,
@@ -80,11 +81,7 @@ fn record(subject: &'static Deaf, seed: u64, within: Span) -> RunRecord {
         ..testing::plan(3)
     };
     plan.heal.first_answer_within = within;
-    let spec = RunSpec {
-        subject,
-        ..RunSpec::new(&Synod, plan)
-    };
-    run_with_checker(&spec.with_subject(subject), ()).record
+    run_with_checker(&RunSpec::new(subject, plan), ()).record
 }
 
 #[test]
@@ -167,23 +164,14 @@ fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
         let mut plan = testing::with(&[(2000, 9000, slow.clone()), (2000, 9000, fails.clone())]);
         plan.seed = seed;
         plan.workload.operations = 800;
-        let spec = RunSpec {
-            subject: &Abd,
-            ..RunSpec::new(&Synod, plan)
-        };
-        let mut run = Run::start(&spec.with_subject(&Abd), ());
+        let mut run = Run::start(&RunSpec::new(&Abd, plan), ());
         while run.phase == Phase::Chaos {
             run.step().expect("the fault phase passes");
         }
-        let before = run
-            .world
-            .milestones(crate::world::counters::Milestone::Halted);
+        let before = run.world.milestones(Milestone::Halted);
         run.run_to_completion();
         assert!(run.failure.is_none(), "{seed}: {:?}", run.failure);
-        late += run
-            .world
-            .milestones(crate::world::counters::Milestone::Halted)
-            - before;
+        late += run.world.milestones(Milestone::Halted) - before;
     }
     assert!(late > 0, "no replica halted after the heal");
 }

@@ -13,7 +13,7 @@ fn network_that_skips_its_background_faults_makes_a_sweep_vacuous() {
         let spec = RunSpec::new(&Synod, testing::storm(3));
         let mut run = Run::start(&spec, ());
         if skips_faults {
-            run.world.disable_background_faults();
+            run.world.cluster_mut().network.limit_background_faults(0);
         }
         run.run_to_completion();
         let outcome = run.into_outcome(&spec);

@@ -23,8 +23,7 @@ fn spec(seed: u64, bug: Option<&str>) -> RunSpec {
 }
 
 fn start(spec: &RunSpec) -> Run<RunChecker> {
-    let checker = RunChecker::new(3, Synod.reader(), spec.checks, spec.check_filter.clone());
-    Run::start(spec, checker)
+    Run::start(spec, spec.checker())
 }
 
 /// The record, the client history and the event log of a run.

@@ -163,9 +163,5 @@ fn failure_rate_of_zero_fails_no_operation() {
     let never = Fault::on("sync-failure", ReplicaTarget::All).with("rate", 0);
     let mut world = world(testing::with(&[(0, 2000, never)]), ());
     world.run_until(Instant(2_000_000_000));
-    let failed = world
-        .counters()
-        .0
-        .filter(|(effect, _)| *effect == Effect::SyncFailure);
-    assert_eq!(failed.count(), 0);
+    assert_eq!(world.effects(Effect::SyncFailure), 0);
 }

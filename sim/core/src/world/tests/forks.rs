@@ -91,8 +91,7 @@ fn audit_fork_has_no_misdirected_writes() {
         let all = [Node(0), Node(1), Node(2)];
         let mut recovered = world.after_power_loss(&all, ());
         recovered.run_until(Instant(3_000_000_000));
-        let effects: Vec<_> = recovered.counters().0.map(|(effect, _)| effect).collect();
-        assert!(!effects.contains(&Effect::MisdirectedWrite), "{effects:?}");
+        assert_eq!(recovered.effects(Effect::MisdirectedWrite), 0);
         let mut machines = recovered.cluster().machines.iter();
         let armed = machines.any(|(_, machine)| machine.disk.is_misdirecting());
         assert!(!armed);

@@ -292,8 +292,7 @@ fn targeted_fault_breaks_a_session_despite_background_loss() {
         plan.network.loss = 1_000_000;
         let mut world = counter_world(&SESSIONS, plan, 1, ());
         world.run_until(Instant(0) + Span::from_secs(1));
-        let (mut effects, _) = world.counters();
-        assert!(effects.any(|(seen, count)| seen == effect && count == 1));
+        assert_eq!(world.effects(effect), 1);
     }
 }
 

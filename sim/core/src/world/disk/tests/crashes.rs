@@ -169,15 +169,7 @@ fn an_unsynced_truncation_may_be_undone() {
 #[test]
 fn an_undone_truncation_takes_its_space_again() {
     let mut disk = disk(&[("f", "a")]);
-    let (file, data) = (name("f"), vec![0; 2048].into());
-    disk.all([
-        DiskOp::Write {
-            file,
-            offset: 0,
-            data,
-        },
-        sync("f"),
-    ]);
+    disk.all([write("f", 0, "...."), sync("f")]);
     let used = disk.used_bytes();
     disk.all([truncate("f", 0)]);
     assert_eq!(disk.used_bytes(), used - 2048);
