@@ -328,11 +328,6 @@ impl RunCounters {
         let counts = Effect::ALL.iter().copied().zip(self.effects);
         counts.filter(|(_, count)| *count > 0)
     }
-
-    pub(crate) fn nonzero_milestones(&self) -> impl Iterator<Item = (Milestone, u64)> {
-        let counts = Milestone::ALL.iter().copied().zip(self.milestones);
-        counts.filter(|(_, count)| *count > 0)
-    }
 }
 
 #[cfg(test)]

@@ -100,12 +100,6 @@ impl<O: Observer> World<O> {
         let others = self.sim.cluster.config.plan.heal.others;
         self.sim_mut().faults().end_fault_phase(core, others);
     }
-
-    /// Disables the background network faults, to test that their absence is noticed.
-    #[cfg(test)]
-    pub(crate) fn disable_background_faults(&mut self) {
-        self.sim.cluster.network.limit_background_faults(0);
-    }
 }
 
 /// Configuration.
@@ -185,17 +179,6 @@ impl<O: Observer> World<O> {
     /// Returns the number of messages that replicas and clients have received.
     pub const fn delivered(&self) -> u64 {
         self.sim.cluster.ctx.counters.delivered
-    }
-
-    /// Returns the fault counters and the milestone counters that are not zero.
-    pub fn counters(
-        &self,
-    ) -> (
-        impl Iterator<Item = (Effect, u64)> + '_,
-        impl Iterator<Item = (Milestone, u64)> + '_,
-    ) {
-        let counters = &self.sim.cluster.ctx.counters;
-        (counters.nonzero_effects(), counters.nonzero_milestones())
     }
 
     /// Returns how often faults had `effect`.
