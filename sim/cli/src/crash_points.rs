@@ -249,7 +249,7 @@ fn write_reproducer(
     let mut plan = spec.plan.clone();
     plan.crash_points.clone_from(&found.crash_points);
     let origin = repro_metadata(spec, &found.record);
-    let folder = arguments.out.join(found.fingerprint());
+    let folder = arguments.out.join(found.record.fingerprint());
     let path = folder.join(REPRO_FILE);
     let written =
         OutputFolder::new(folder).write(REPRO_FILE, source.write_reproducer(&plan, &origin));
@@ -377,7 +377,7 @@ fn to_json(survey: &CrashSearchReport, seconds: f64) -> Value {
     };
     let found = |found: &CrashFailure| {
         json!({
-            "fingerprint": found.fingerprint(),
+            "fingerprint": found.record.fingerprint(),
             "check": found.record.check,
             "message": found.record.message,
             "strikes": found.crash_points,

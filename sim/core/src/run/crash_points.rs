@@ -28,7 +28,7 @@ use synod_scenario::choices::unsynced::UnsyncedItem;
 
 use super::state::{Phase, Run};
 use super::{RunOutcome, RunSpec, run_with_checker};
-use crate::world::io_windows::{FileClass, IoWindow, OutputSummary, StepSummary};
+use crate::world::io_windows::{FileClass, IoWindow, IoWindowTracker, OutputSummary, StepSummary};
 
 mod report;
 mod selection;
@@ -142,29 +142,14 @@ impl CrashSearch<'_> {
     }
 
     fn start_run(&self) -> Run<RunChecker> {
-        let mut run = Run::start(&self.spec, self.new_checker());
+        let mut run = Run::start(&self.spec, self.spec.checker());
         run.world.cluster_mut().crash_points.windows = Some(Box::default());
         run
     }
 
-    fn new_checker(&self) -> RunChecker {
-        let RunSpec {
-            plan,
-            checks,
-            check_filter,
-            ..
-        } = &self.spec;
-        RunChecker::new(
-            plan.cluster.replicas,
-            self.spec.subject.reader(),
-            *checks,
-            check_filter.clone(),
-        )
-    }
-
     /// Runs the current plan from the start without forks, as a reproducer would.
     fn replay(&self) -> RunOutcome {
-        run_with_checker(&self.spec, self.new_checker())
+        run_with_checker(&self.spec, self.spec.checker())
     }
 
     /// Copies `run`. If the engine cannot be copied, replays the run up to the same event.
@@ -189,23 +174,11 @@ impl CrashSearch<'_> {
         let (mut before, mut pending) = (CrashPointFilter::default(), OpenWindowCrashes::new());
         while run.phase == Phase::Chaos && !self.has_found_enough() {
             let copy = self.copy(&run);
-            let changes = run
-                .world
-                .cluster_mut()
-                .crash_points
-                .windows
-                .as_deref_mut()
-                .map_or(0, |watch| watch.changes);
+            let changes = windows(&mut run).changes;
             if !catch_panic(|| run.step()).is_ok_and(|step| step.is_ok()) {
                 return;
             }
-            let watch = run
-                .world
-                .cluster_mut()
-                .crash_points
-                .windows
-                .as_deref_mut()
-                .expect("`begin` enables window tracking");
+            let watch = windows(&mut run);
             let ended = std::mem::take(&mut watch.ended);
             let event = copy.world.events();
             if let Some(stepped) = watch.stepped.take()
@@ -244,14 +217,7 @@ impl CrashSearch<'_> {
             if !catch_panic(|| run.step()).is_ok_and(|step| step.is_ok()) {
                 break;
             }
-            let watch = run
-                .world
-                .cluster_mut()
-                .crash_points
-                .windows
-                .as_deref_mut()
-                .expect("`begin` enables window tracking");
-            for (node, window) in std::mem::take(&mut watch.ended) {
+            for (node, window) in std::mem::take(&mut windows(&mut run).ended) {
                 let first = began.insert((node, window.class), event);
                 let is_uncovered = self
                     .report
@@ -298,13 +264,7 @@ impl CrashSearch<'_> {
         let Some(mut probe) = self.run_partial_step(copy, &at(0, CrashKind::Kill)) else {
             return;
         };
-        let now = probe
-            .world
-            .cluster_mut()
-            .crash_points
-            .windows
-            .as_deref_mut()
-            .map_or(0, |watch| watch.changes);
+        let now = windows(&mut probe).changes;
         let (boundaries, same) = before.crash_points(stepped, now > changes, now);
         self.report.same += same;
         for after in boundaries {
@@ -422,14 +382,7 @@ impl CrashSearch<'_> {
         let kind = crash_point.by as usize;
         self.report.crashes[kind] += 1;
         let node = Node(crash_point.replica - 1);
-        let watch = fork
-            .world
-            .cluster_mut()
-            .crash_points
-            .windows
-            .as_deref_mut()
-            .expect("`begin` enables window tracking");
-        for window in watch.open(node) {
+        for window in windows(&mut fork).open(node) {
             let key = (node, window.class, window.from, window.to.is_some());
             pending.entry(key).or_default()[kind] += 1;
         }
@@ -439,16 +392,13 @@ impl CrashSearch<'_> {
             .into_iter()
             .filter(|(_, times)| *times > 0);
         self.report.compared.extend(compared.map(|(name, _)| name));
-        if let Some(watch) = fork.world.cluster_mut().crash_points.windows.as_deref_mut() {
-            let seen = std::mem::take(&mut watch.seen);
-            for window in seen.into_keys() {
-                let crash_points = &self.spec.plan.crash_points;
-                let unseen = || WindowCoverage {
-                    after: crash_points.iter().chain([&crash_point]).cloned().collect(),
-                    ..WindowCoverage::default()
-                };
-                self.report.windows.entry(window).or_insert_with(unseen);
-            }
+        for window in std::mem::take(&mut windows(&mut fork).seen).into_keys() {
+            let crash_points = &self.spec.plan.crash_points;
+            let unseen = || WindowCoverage {
+                after: crash_points.iter().chain([&crash_point]).cloned().collect(),
+                ..WindowCoverage::default()
+            };
+            self.report.windows.entry(window).or_insert_with(unseen);
         }
         match failure {
             Some(failure) if failure.class.is_failure() => {
@@ -486,8 +436,10 @@ impl CrashSearch<'_> {
     }
 }
 
-#[cfg(test)]
-mod tests;
+fn windows(run: &mut Run<RunChecker>) -> &mut IoWindowTracker {
+    let windows = run.world.cluster_mut().crash_points.windows.as_deref_mut();
+    windows.expect("`start_run` enables window tracking")
+}
 
 /// Returns whether `crash` is within the fault model.
 fn is_tolerated(run: &Run<RunChecker>, crash: CrashKind) -> bool {
@@ -498,3 +450,6 @@ fn is_tolerated(run: &Run<RunChecker>, crash: CrashKind) -> bool {
     };
     run.world.cluster().config.may_inject(fault)
 }
+
+#[cfg(test)]
+mod tests;

@@ -34,13 +34,6 @@ pub struct CrashFailure {
     pub count: u64,
 }
 
-impl CrashFailure {
-    /// Returns the fingerprint of the failure.
-    pub fn fingerprint(&self) -> String {
-        self.record.fingerprint().to_owned()
-    }
-}
-
 /// The result of a crash-point search.
 #[derive(Clone, Debug, Default)]
 pub struct CrashSearchReport {
@@ -77,12 +70,9 @@ pub struct CrashSearchReport {
 
 impl CrashSearchReport {
     pub(super) fn found(&mut self, found: CrashFailure) {
-        let name = found.fingerprint();
-        match self
-            .found
-            .iter_mut()
-            .find(|known| known.fingerprint() == name)
-        {
+        let is_same =
+            |known: &&mut CrashFailure| known.record.fingerprint() == found.record.fingerprint();
+        match self.found.iter_mut().find(is_same) {
             Some(known) => known.count += 1,
             None => self.found.push(found),
         }

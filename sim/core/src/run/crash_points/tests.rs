@@ -24,13 +24,7 @@ fn every_fork_matches_its_replay_from_the_start() {
     for _ in 0..600 {
         let copy = walk.copy(&run);
         run.step().expect("the base run passes");
-        let stepped = run
-            .world
-            .cluster_mut()
-            .crash_points
-            .windows
-            .as_deref_mut()
-            .and_then(|watch| watch.stepped.take());
+        let stepped = windows(&mut run).stepped.take();
         let Some(stepped) = stepped.filter(|_| copy.world.events().is_multiple_of(11)) else {
             continue;
         };
