@@ -11,7 +11,7 @@
 //! | `Operator` | membership changes (`MemberChanges`) and software versions (`Upgrades`) |
 //! | `FaultInjector` | starting and ending faults, and the heal |
 //! | `ClientChecks` | requests that liveness checks and audits make |
-//! | `AuditRound`, `FencingSample`, `RecoveryFork` | the forks of the three audits |
+//! | `FencingSample`, `RecoveryFork` | the forks of the fencing audit and the recovery audit |
 //!
 //! **`Cluster`** passes inputs to processes and routes their outputs. It owns these parts:
 //!

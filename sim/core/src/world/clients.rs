@@ -218,24 +218,6 @@ impl Clients {
         self.submit_for_purpose(ctx, network, process, spec);
     }
 
-    /// Starts a write that tests whether the cluster makes progress.
-    pub fn submit_write(
-        &mut self,
-        ctx: &mut Context<'_>,
-        network: &mut Network,
-        client: Client,
-        timeout: Span,
-    ) {
-        self.submit_any(
-            ctx,
-            network,
-            client,
-            OperationKind::Write,
-            Purpose::Progress,
-            timeout,
-        );
-    }
-
     /// Makes `client` send its next request to `node` first.
     pub fn prefer(&mut self, client: Client, node: Node) {
         self.each[usize::from(client.0)].favourite = Some(node);

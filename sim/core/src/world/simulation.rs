@@ -377,33 +377,4 @@ impl<'o> DynSimulation<'o> {
         }
         self.script.tick |= !self.script.answers.is_empty();
     }
-
-    /// Starts one write for each active client. Returns the number of open writes.
-    pub fn start_writes(&mut self, timeout: Span) -> usize {
-        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
-        checks.start_writes(&mut it.ctx, &mut it.network, &mut it.clients, timeout)
-    }
-
-    /// Starts one read for each key. Returns the number of keys.
-    pub fn start_reads(&mut self, timeout: Span) -> usize {
-        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
-        checks.start_reads(&mut it.ctx, &mut it.network, &mut it.clients, timeout)
-    }
-
-    /// Starts one read for each key, and a drain if the run has a feed. Returns the number of these.
-    pub fn start_full_read(&mut self, timeout: Span) -> usize {
-        self.start_reads(timeout) + usize::from(drain::start(&mut self.cluster, timeout))
-    }
-
-    /// Starts one write from the client of the audits.
-    pub fn start_audit_write(&mut self, timeout: Span) {
-        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
-        checks.start_audit_write(&mut it.ctx, &mut it.network, &mut it.clients, timeout);
-    }
-
-    /// Repeats those of the writes or reads that ended without success.
-    pub fn retry_check_requests(&mut self, timeout: Span) {
-        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
-        checks.retry_unsuccessful(&mut it.ctx, &mut it.network, &mut it.clients, timeout);
-    }
 }

@@ -18,79 +18,52 @@ pub enum QuorumReadResult {
     OutOfEvents,
 }
 
-/// A round of requests from a fresh client.
-pub(crate) struct AuditRound {
-    requests: usize,
-    timeout: Span,
-}
-
-impl AuditRound {
-    /// Starts a read of every key.
-    pub fn read_all_keys(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
-        let requests = sim.start_reads(timeout);
-        Self { requests, timeout }
-    }
-
-    /// Starts a read of every key, and a drain of every feed.
-    pub fn read_everything(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
-        Self {
-            requests: sim.start_full_read(timeout),
-            timeout,
-        }
-    }
-
-    /// Starts one write.
-    pub fn write_once(sim: &mut DynSimulation<'_>, timeout: Span) -> Self {
-        sim.start_audit_write(timeout);
-        Self {
-            requests: 1,
-            timeout,
-        }
-    }
-
-    /// Runs until the requests have succeeded, and retries them until their deadline.
-    pub fn await_success(self, sim: &mut DynSimulation<'_>) -> QuorumReadResult {
-        let Self { requests, timeout } = self;
-        let mut end = sim.cluster.ctx.now + timeout;
-        loop {
-            if sim.client_checks.succeeded() == requests {
-                return QuorumReadResult::All;
-            }
-            if sim.client_checks.unsuccessful() > 0 && sim.cluster.ctx.now < end {
-                sim.retry_check_requests(end - sim.cluster.ctx.now);
-                continue;
-            }
-            if !sim.cluster.ctx.has_event_by(end) {
-                end += timeout;
-                if sim.extend_reads(end) {
-                    continue;
-                }
-                let mut quorum: Vec<Node> = sim.cluster.config.replicas().collect();
-                quorum.retain(|node| !sim.cluster.machines[*node].banished);
-                let committed = sim.cluster.instrumentation.committed;
-                let mut lagging = sim.cluster.inspector().describe_lagging(&quorum, committed);
-                lagging.extend(sim.cluster.consumers.drain_symptom.clone());
-                return QuorumReadResult::TooFew(lagging);
-            }
-            if sim.is_exhausted() {
-                return QuorumReadResult::OutOfEvents;
-            }
-            if !sim.advance_audit() {
-                return QuorumReadResult::Ended;
-            }
-        }
-    }
-}
-
 impl DynSimulation<'_> {
     /// Has the client of [`Self::read_all_keys`] write once, and runs until the write succeeds or `timeout` passes.
     pub fn write_once(&mut self, timeout: Span) -> QuorumReadResult {
-        AuditRound::write_once(self, timeout).await_success(self)
+        self.start_audit_write(timeout);
+        self.await_success(1, timeout)
     }
 
     /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
     pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
-        AuditRound::read_everything(self, timeout).await_success(self)
+        let requests = self.start_full_read(timeout);
+        self.await_success(requests, timeout)
+    }
+
+    /// Runs until the `requests` of this round have succeeded, and retries them until their deadline.
+    pub fn await_success(&mut self, requests: usize, timeout: Span) -> QuorumReadResult {
+        let mut end = self.cluster.ctx.now + timeout;
+        loop {
+            if self.client_checks.succeeded() == requests {
+                return QuorumReadResult::All;
+            }
+            if self.client_checks.unsuccessful() > 0 && self.cluster.ctx.now < end {
+                self.retry_check_requests(end - self.cluster.ctx.now);
+                continue;
+            }
+            if !self.cluster.ctx.has_event_by(end) {
+                end += timeout;
+                if self.extend_reads(end) {
+                    continue;
+                }
+                let mut quorum: Vec<Node> = self.cluster.config.replicas().collect();
+                quorum.retain(|node| !self.cluster.machines[*node].banished);
+                let committed = self.cluster.instrumentation.committed;
+                let mut lagging = self
+                    .cluster
+                    .inspector()
+                    .describe_lagging(&quorum, committed);
+                lagging.extend(self.cluster.consumers.drain_symptom.clone());
+                return QuorumReadResult::TooFew(lagging);
+            }
+            if self.is_exhausted() {
+                return QuorumReadResult::OutOfEvents;
+            }
+            if !self.advance_audit() {
+                return QuorumReadResult::Ended;
+            }
+        }
     }
 }
 

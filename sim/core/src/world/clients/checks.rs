@@ -2,12 +2,13 @@
 
 use synod_adapter::ids::Client;
 use synod_adapter::time::Span;
+use synod_adapter::workload::OperationKind;
 use synod_check::trace::event::Outcome;
 
-use super::Clients;
 use super::client::{Finished, Purpose, RequestParameters};
-use crate::world::context::Context;
-use crate::world::network::Network;
+use crate::world::cluster::DynCluster;
+use crate::world::consumers::drain;
+use crate::world::simulation::DynSimulation;
 
 /// A round of reads gets its time again if it has read this many keys in that time. A healed cluster must
 /// complete as many writes in a row.
@@ -81,72 +82,52 @@ impl ClientChecks {
     pub const fn unsuccessful(&self) -> usize {
         self.failures.len()
     }
+}
 
+impl DynSimulation<'_> {
     /// Starts a round in which each active client writes once. Returns the number of open writes.
-    pub fn start_writes(
-        &mut self,
-        ctx: &mut Context<'_>,
-        network: &mut Network,
-        clients: &mut Clients,
-        timeout: Span,
-    ) -> usize {
-        *self = self.for_audit();
-        for client in clients.workers() {
-            clients.submit_write(ctx, network, client, timeout);
+    pub fn start_writes(&mut self, timeout: Span) -> usize {
+        self.client_checks = self.client_checks.for_audit();
+        for client in self.cluster.clients.workers() {
+            submit_write(&mut self.cluster, client, timeout);
         }
-        clients.open_for(Purpose::Progress)
+        self.cluster.clients.open_for(Purpose::Progress)
     }
 
     /// Starts a round in which a reserved client reads every key. Returns the number of keys.
-    pub fn start_reads(
-        &mut self,
-        ctx: &mut Context<'_>,
-        network: &mut Network,
-        clients: &mut Clients,
-        timeout: Span,
-    ) -> usize {
-        *self = self.for_audit();
-        clients.each[usize::from(self.audit_reader().0)].reads_since = ctx.now;
-        let keys = clients.audit_keys();
+    pub fn start_reads(&mut self, timeout: Span) -> usize {
+        self.client_checks = self.client_checks.for_audit();
+        let (cluster, reader) = (&mut self.cluster, self.client_checks.audit_reader());
+        cluster.clients.each[usize::from(reader.0)].reads_since = cluster.ctx.now;
+        let keys = cluster.clients.audit_keys();
         for key in &keys {
-            let read =
-                RequestParameters::read(self.audit_reader(), key.clone(), Purpose::Audit, timeout);
-            clients.submit(ctx, network, read);
+            let read = RequestParameters::read(reader, key.clone(), Purpose::Audit, timeout);
+            cluster.submit(read);
         }
         keys.len()
     }
 
+    /// Starts one read for each key, and a drain if the run has a feed. Returns the number of these.
+    pub fn start_full_read(&mut self, timeout: Span) -> usize {
+        self.start_reads(timeout) + usize::from(drain::start(&mut self.cluster, timeout))
+    }
+
     /// Starts a round in which the client of [`Self::start_reads`] writes once.
-    pub fn start_audit_write(
-        &mut self,
-        ctx: &mut Context<'_>,
-        network: &mut Network,
-        clients: &mut Clients,
-        timeout: Span,
-    ) {
-        *self = self.for_audit();
-        clients.submit_write(ctx, network, self.audit_reader(), timeout);
+    pub fn start_audit_write(&mut self, timeout: Span) {
+        self.client_checks = self.client_checks.for_audit();
+        let client = self.client_checks.audit_reader();
+        submit_write(&mut self.cluster, client, timeout);
     }
 
     /// Repeats the requests of this round that ended without success, as after a lost session.
-    pub fn retry_unsuccessful(
-        &mut self,
-        ctx: &mut Context<'_>,
-        network: &mut Network,
-        clients: &mut Clients,
-        timeout: Span,
-    ) {
-        for request in self.failures.drain(..) {
+    pub fn retry_check_requests(&mut self, timeout: Span) {
+        for request in self.client_checks.failures.drain(..) {
+            let (client, key) = (request.client, request.call.key);
             match request.purpose {
-                Purpose::Progress => clients.submit_write(ctx, network, request.client, timeout),
+                Purpose::Progress => submit_write(&mut self.cluster, client, timeout),
                 Purpose::Audit => {
-                    let read = RequestParameters::read(
-                        request.client,
-                        request.call.key,
-                        Purpose::Audit,
-                        timeout,
-                    );
-                    clients.submit(ctx, network, read);
+                    let read = RequestParameters::read(client, key, Purpose::Audit, timeout);
+                    self.cluster.submit(read);
                 }
                 Purpose::Workload
                 | Purpose::Script(_)
@@ -156,4 +137,11 @@ impl ClientChecks {
             }
         }
     }
+}
+
+/// Starts a write that tests whether the cluster makes progress.
+fn submit_write(cluster: &mut DynCluster<'_>, client: Client, timeout: Span) {
+    let (ctx, network, clients) = (&mut cluster.ctx, &mut cluster.network, &mut cluster.clients);
+    let kind = OperationKind::Write;
+    clients.submit_any(ctx, network, client, kind, Purpose::Progress, timeout);
 }

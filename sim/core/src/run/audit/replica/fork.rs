@@ -11,7 +11,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use synod_scenario::fault::NonCoreFault;
 
-use crate::run::audit::requests::{AuditRound, QuorumReadResult};
+use crate::run::audit::requests::QuorumReadResult;
 use crate::world::clients::checks::READS_PER_PERIOD;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::cluster::DynCluster;
@@ -94,7 +94,7 @@ impl ReplicaFork<'_, '_> {
         if occasion == Occasion::Quiet {
             let all = Vec::from_iter(self.sim.cluster.config.replicas());
             self.sim.faults().end_fault_phase(&all, NonCoreFault::Gone);
-            self.require(AuditRound::write_once)?;
+            self.require_write()?;
             self.within =
                 self.within + Span((self.sim.cluster.ctx.now - start).0 * WRITE_LATENCIES);
             return self
@@ -105,7 +105,8 @@ impl ReplicaFork<'_, '_> {
         while has_maintenance(&self.sim.cluster) {
             self.sim.advance_audit().then_some(())?;
         }
-        self.require(AuditRound::read_all_keys)?;
+        let reads = self.sim.start_reads(self.within);
+        (self.sim.await_success(reads, self.within) == QuorumReadResult::All).then_some(())?;
         if let Some(silent) = self
             .silent_replica(first)
             .or_else(|| self.silent_replica(rest))
@@ -141,7 +142,7 @@ impl ReplicaFork<'_, '_> {
             ReplicaDuty::Reply if platform.lacks_store => feeds.next()?,
             _ => return None,
         };
-        self.require(AuditRound::write_once)?;
+        self.require_write()?;
         let (start, client) = (
             self.sim.cluster.ctx.now,
             self.sim.client_checks.audit_reader(),
@@ -188,7 +189,7 @@ impl ReplicaFork<'_, '_> {
             self.sim.cluster.ctx.now + self.within,
         );
         while self.sim.cluster.ctx.now < end {
-            self.require(AuditRound::write_once)?;
+            self.require_write()?;
             self.run_until(end.min(self.sim.cluster.ctx.now + pause), |_| false)?;
             self.read_states(&[node], keys)
                 .filter(|is_complete| *is_complete)?;
@@ -227,10 +228,9 @@ impl ReplicaFork<'_, '_> {
         drain::unserved(cluster, &members).map(|(feed, node)| Finding::Unserved(feed, node))
     }
 
-    /// Returns `Some` if the cluster answers a `round` of requests.
-    fn require(&mut self, round: fn(&mut DynSimulation<'_>, Span) -> AuditRound) -> Option<()> {
-        (round(self.sim, self.within).await_success(self.sim) == QuorumReadResult::All)
-            .then_some(())
+    /// Returns `Some` if the cluster takes a write.
+    fn require_write(&mut self) -> Option<()> {
+        (self.sim.write_once(self.within) == QuorumReadResult::All).then_some(())
     }
 
     /// Runs until the cluster `is_done` or the time is `end`. Returns `None` if the fork ends first.

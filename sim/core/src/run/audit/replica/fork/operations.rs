@@ -10,7 +10,6 @@ use synod_adapter::time::Span;
 use synod_adapter::{Action, Call, Node};
 
 use super::{Finding, ReplicaFork, is_running_member};
-use crate::run::audit::requests::AuditRound;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::cluster::DynCluster;
 use crate::world::consumers::{self, QueueService, drain};
@@ -77,13 +76,7 @@ impl ReplicaFork<'_, '_> {
                     .clients
                     .submit_marker(ctx, network, client, feed, patience);
             };
-            if self
-                .sim
-                .cluster
-                .clients
-                .producers
-                .histories
-                .contains_key(&feed)
+            if self.uses(feed)
                 && let Some(node) = self.first_unanswered(send)
             {
                 return Some(Finding::Unanswered(name, node));
@@ -104,6 +97,11 @@ impl ReplicaFork<'_, '_> {
             .has_locks
             .then(|| self.first_unanswered(send))??;
         Some(Finding::Unanswered("lock.acquire", node))
+    }
+
+    fn uses(&self, feed: Feed) -> bool {
+        let producers = &self.sim.cluster.clients.producers;
+        producers.histories.contains_key(&feed)
     }
 
     /// Returns a replica that does not answer the requests of `send`, although another one does.
@@ -127,7 +125,7 @@ impl ReplicaFork<'_, '_> {
         let cluster = &mut self.sim.cluster;
         cluster.clients.close(&mut cluster.ctx);
         let node = *silent.first().filter(|_| silent.len() < self.nodes.len())?;
-        self.require(AuditRound::write_once).map(|()| node)
+        self.require_write().map(|()| node)
     }
 
     /// Has each replica in turn deliver a message of the queue, and take its ack.
@@ -135,13 +133,8 @@ impl ReplicaFork<'_, '_> {
     /// A message that an earlier consumer has left without an ack may hold up the whole queue. So a replica gets a
     /// second turn, after another one has shown that the queue works.
     pub(super) fn unserved_queue(&mut self) -> Option<Finding> {
-        let cluster = &self.sim.cluster;
-        if cluster.config.platform.replica_duty != ReplicaDuty::Serve
-            || !cluster
-                .clients
-                .producers
-                .histories
-                .contains_key(&Feed::Queue)
+        if self.sim.cluster.config.platform.replica_duty != ReplicaDuty::Serve
+            || !self.uses(Feed::Queue)
         {
             return None;
         }
