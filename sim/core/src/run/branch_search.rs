@@ -16,7 +16,6 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::time::Span;
-use synod_check::panics::catch_panic;
 use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{RunCoverage, TestOracle};
 use synod_reports::record::Verdict;
@@ -155,7 +154,7 @@ impl BranchSearch {
         let mut found = false;
         let first = run.world.events();
         let mut next_sample = first + SAMPLE_INTERVAL;
-        let ended = catch_panic(|| {
+        run.guarded(|run| {
             while run.phase == Phase::Chaos && run.failure.is_none() {
                 if let Err(failure) = run.step() {
                     run.failure = Some(run.most_severe_failure(failure));
@@ -170,9 +169,6 @@ impl BranchSearch {
                 run.run_to_completion();
             }
         });
-        if let Err(panic) = ended {
-            run.record_panic(&panic);
-        }
         self.budget = self.budget.saturating_sub(run.events() - first);
         found
     }

@@ -6,6 +6,7 @@ use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{CLOSING_AUDIT, FILE_LEAK};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::reason::FailureReason;
+use synod_check::trace::event::Event;
 use synod_check::verdict::{self, RunFailure, TestOracle};
 
 use super::rules::StepResult;
@@ -66,7 +67,8 @@ impl<J: TestOracle> Run<J> {
                 answered as u64,
                 asked as u64,
             )];
-            let lagging = self.world.describe_lagging(&self.healed_members());
+            let members = self.members_among(&self.recovery.healed);
+            let lagging = self.world.describe_lagging(&members);
             symptoms.extend(
                 lagging
                     .into_iter()
@@ -79,15 +81,10 @@ impl<J: TestOracle> Run<J> {
         self.handle_event()
     }
 
-    /// Returns the healed replicas that are members, including any that has halted.
-    fn healed_members(&self) -> Vec<Node> {
+    /// Returns those of `nodes` that are members, including any that has halted.
+    fn members_among(&self, nodes: &[Node]) -> Vec<Node> {
         let is_member = |node: &Node| self.world.cluster().budget().must_converge(*node);
-        self.recovery
-            .healed
-            .iter()
-            .copied()
-            .filter(is_member)
-            .collect()
+        nodes.iter().copied().filter(is_member).collect()
     }
 
     /// Fixes the digest and counters, because the remaining phases depend on instrumentation.
@@ -95,7 +92,7 @@ impl<J: TestOracle> Run<J> {
         self.recovery.keys_read = self.world.answered().0 as u64;
         self.world.cluster_mut().close_clients();
         self.check_for_failure()?;
-        self.snapshot_stats();
+        self.final_stats = Some(self.stats());
         self.audits().audit_healed_replicas()?;
         self.recovery.core = self.recovery.converging_replicas(self.world.cluster());
         let end = self.world.now() + self.plan.heal.progress_within;
@@ -106,14 +103,10 @@ impl<J: TestOracle> Run<J> {
     /// Waits until each core replica is ready and has applied all committed slots.
     pub(super) fn advance_catch_up(&mut self, end: Instant) -> StepResult {
         // A change that was undecided at the heal may remove a replica even now.
-        self.recovery
-            .core
-            .retain(|node| self.world.cluster().budget().must_converge(*node));
-        let behind = self
-            .world
-            .cluster()
-            .inspector()
-            .describe_lagging_after_heal(&self.recovery.core);
+        let cluster = self.world.cluster();
+        let core = &mut self.recovery.core;
+        core.retain(|node| cluster.budget().must_converge(*node));
+        let behind = cluster.inspector().describe_lagging_after_heal(core);
         if behind.is_empty() {
             return self.end_idle_period(0);
         }
@@ -137,10 +130,7 @@ impl<J: TestOracle> Run<J> {
         if lulls == MAX_IDLE_PERIODS || self.world.cluster().budget().needs_diverged_voter() {
             return self.run_final_checks();
         }
-        self.world
-            .cluster_mut()
-            .ctx
-            .emit(&synod_check::trace::event::Event::Lull);
+        self.world.cluster_mut().ctx.emit(&Event::Lull);
         self.check_for_failure()?;
         let before = std::mem::replace(
             &mut self.recovery.campaigns,
@@ -179,17 +169,8 @@ impl<J: TestOracle> Run<J> {
     /// Ends the run and runs the final checks.
     fn run_final_checks(&mut self) -> StepResult {
         self.phase = Phase::Finished;
-        self.recovery
-            .core
-            .retain(|node| self.world.cluster().budget().must_converge(*node));
-        let caught_up = |node: &Node| self.world.describe_lagging(&[*node]).is_empty();
-        let ready: Vec<Node> = self
-            .recovery
-            .core
-            .iter()
-            .copied()
-            .filter(caught_up)
-            .collect();
+        let mut ready = self.members_among(&self.recovery.core);
+        ready.retain(|node| self.world.describe_lagging(&[*node]).is_empty());
         let failure = self.world.observer_mut().0.check_end(&ready);
         failure.map_or_else(|| self.check_file_leaks(), Err)
     }

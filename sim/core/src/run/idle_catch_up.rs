@@ -59,18 +59,13 @@ impl<J: TestOracle> Run<J> {
 
     /// The later phases report a replica that is down, and a cluster without a stable leader.
     fn check_idle_catch_up(&mut self, (leader, slots): (Node, u64)) -> StepResult {
-        let mut core = self.recovery.converging_replicas(self.world.cluster());
+        let cluster = self.world.cluster();
+        let mut core = self.recovery.converging_replicas(cluster);
         core.retain(|node| self.world.are_ready(&[*node]));
-        let still_leads = self
-            .world
-            .cluster()
+        let still_leads = cluster
             .leader_progress()
             .is_some_and(|it| it.0 == leader && it.1 >= slots);
-        let behind = self
-            .world
-            .cluster()
-            .inspector()
-            .describe_lagging(&core, slots);
+        let behind = cluster.inspector().describe_lagging(&core, slots);
         if behind.is_empty() || !still_leads || !core.contains(&leader) {
             return Ok(());
         }

@@ -32,34 +32,18 @@ impl<J: TestOracle> Run<J> {
             _ => self.world.milestones(milestone),
         };
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
-        let sometimes = self
-            .world
-            .cluster()
-            .trackers
-            .sometimes
-            .counts
-            .iter()
-            .map(|it| (Sometimes, it));
-        let assertions = sometimes.chain(
-            self.world
-                .cluster()
-                .trackers
-                .sometimes
-                .always_counts
-                .iter()
-                .map(|it| (Always, it)),
-        );
-        let seen = self.world.cluster().trackers.observations.counts.iter();
+        let cluster = self.world.cluster();
+        let tracker = &cluster.trackers.sometimes;
+        let sometimes = tracker.counts.iter().map(|it| (Sometimes, it));
+        let assertions = sometimes.chain(tracker.always_counts.iter().map(|it| (Always, it)));
+        let seen = cluster.trackers.observations.counts.iter();
         let warnings = [
             (
                 LOW_NEXT_INDEX,
-                self.world.cluster().instrumentation.logs.low_next_indexes,
+                cluster.instrumentation.logs.low_next_indexes,
             ),
-            (LEADER_STALL, self.world.cluster().trackers.stalls.warnings),
-            (
-                ALWAYS_REFUSED,
-                self.world.cluster().clients.permanent_refusals(),
-            ),
+            (LEADER_STALL, cluster.trackers.stalls.warnings),
+            (ALWAYS_REFUSED, cluster.clients.permanent_refusals()),
         ];
         let warnings = warnings.into_iter().filter(|(_, times)| *times > 0);
         reached
@@ -71,7 +55,7 @@ impl<J: TestOracle> Run<J> {
                     .map(|(name, count)| (family.key(name), *count))
             }))
             .chain(planned_knobs(&self.plan).map(|name| (Knob.key(name), 0)))
-            .chain(self.world.cluster().trackers.situations.markers())
+            .chain(cluster.trackers.situations.markers())
             .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()
     }

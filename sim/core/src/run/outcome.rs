@@ -72,10 +72,10 @@ impl RunOutcome {
 }
 
 impl<J: TestOracle> Run<J> {
-    /// Fixes the digest and the counters that the record reports.
-    pub(super) fn snapshot_stats(&mut self) {
+    /// Returns the digest and the counters that the record reports, as of now.
+    pub(super) fn stats(&self) -> StatsSnapshot {
         let world = &self.world;
-        self.final_stats = Some(StatsSnapshot {
+        StatsSnapshot {
             digest: world.digest(),
             events: world.events(),
             delivered: world.delivered(),
@@ -90,21 +90,13 @@ impl<J: TestOracle> Run<J> {
                 .collect(),
             milestones: self.reported_milestones(),
             bug: world.bug(),
-        });
+        }
     }
 
     pub(super) fn into_outcome(mut self, spec: &RunSpec) -> RunOutcome {
-        let (mut trace, effects) = (
-            TypedTrace::default(),
-            self.world.cluster().effects_by_fault(),
-        );
-        if self.final_stats.is_none() {
-            self.snapshot_stats();
-        }
-        let stats = self
-            .final_stats
-            .take()
-            .expect("`snapshot_stats` has stored the counters");
+        let mut trace = TypedTrace::default();
+        let effects = self.world.cluster().effects_by_fault();
+        let stats = self.final_stats.take().unwrap_or_else(|| self.stats());
         let mut failure = self.failure.take();
         if let Some(failure) = failure
             .as_mut()
@@ -171,24 +163,16 @@ impl<J: TestOracle> Run<J> {
             .map_or((None, (None, None)), |(history, others)| {
                 (Some(history), others)
             });
-        let spacetime =
-            spacetime.map(|it| it.ended(self.world.cluster().inspector().messages_in_flight()));
+        let cluster = self.world.cluster();
+        let spacetime = spacetime.map(|it| it.ended(cluster.inspector().messages_in_flight()));
         let (event_log, mut replicas) = log_recorder
             .map(EventLogRecorder::finish)
             .unwrap_or_default();
-        for (line, version) in replicas
-            .iter_mut()
-            .zip(self.world.cluster().software_versions())
-        {
+        for (line, version) in replicas.iter_mut().zip(cluster.software_versions()) {
             line.push_str(&format!(", software version {version}"));
         }
-        if self.world.cluster().nemesis.is_healed() {
-            let condition = match self
-                .world
-                .cluster()
-                .config
-                .outsider_fault(self.plan.heal.others)
-            {
+        if cluster.nemesis.is_healed() {
+            let condition = match cluster.config.outsider_fault(self.plan.heal.others) {
                 Isolated => "cut off",
                 Planned(NonCoreFault::Gone) => "kept down",
                 Planned(NonCoreFault::Deaf) => "receives no messages",

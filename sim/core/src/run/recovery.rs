@@ -5,6 +5,7 @@ use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::reason::FailureReason;
+use synod_check::trace::event::Event;
 use synod_check::verdict::{self, RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
@@ -12,6 +13,7 @@ use synod_scenario::plan::Plan;
 
 use super::rules::StepResult;
 use super::state::{Phase, Run, WriteRound};
+use crate::world::clients::client::Purpose;
 
 synod_check::reasons! {
     nth_write(round: Number, rounds: Number) = "write {round} of {rounds}";
@@ -44,12 +46,9 @@ impl<J: TestOracle> Run<J> {
         self.recovery.fault_phase_deliveries = self.world.delivered();
         self.recovery.fault_phase_events = self.world.events();
         self.world.observer_mut().0.enter(verdict::Phase::Recovery);
-        self.recovery.healed = self.world.cluster().budget().choose_core();
-        self.recovery.lacks_intact_quorum = !self
-            .world
-            .cluster()
-            .budget()
-            .has_intact_quorums(&self.recovery.healed);
+        let budget = self.world.cluster().budget();
+        self.recovery.healed = budget.choose_core();
+        self.recovery.lacks_intact_quorum = !budget.has_intact_quorums(&self.recovery.healed);
         self.world.heal_core(&self.recovery.healed);
         match (
             self.world.cluster().clients.is_quiesced,
@@ -100,11 +99,7 @@ impl<J: TestOracle> Run<J> {
         let (answered, given_up) = self.world.answered();
         let waited = (self.world.now() - begin).0 / 1000;
         self.recovery.latencies.round.resize(answered, waited);
-        let in_flight = self
-            .world
-            .cluster()
-            .clients
-            .open_for(crate::world::clients::client::Purpose::Workload);
+        let in_flight = self.world.cluster().clients.open_for(Purpose::Workload);
         if answered == asked && in_flight == 0 && self.world.are_ready(&self.recovery.core) {
             return self.end_round(round);
         }
@@ -149,10 +144,7 @@ impl<J: TestOracle> Run<J> {
             self.begin_round(round.number + 1, round.end);
             return Ok(());
         }
-        self.world
-            .cluster_mut()
-            .ctx
-            .emit(&synod_check::trace::event::Event::Lull);
+        self.world.cluster_mut().ctx.emit(&Event::Lull);
         self.recovery.campaigns = self.world.cluster().instrumentation.campaigns;
         let quiet = self.plan.cluster.knobs.election_timeout.1;
         self.phase = Phase::Idle(self.world.now() + Span(2 * quiet.0));

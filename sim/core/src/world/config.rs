@@ -111,21 +111,10 @@ impl RunConfig {
         };
         Self {
             plan: self.audit_plan.clone(),
-            audit_plan: self.audit_plan.clone(),
-            subject: self.subject,
-            workload: self.workload,
-            payloads: self.payloads.clone(),
-            newest_version: self.newest_version,
-            platform: self.platform,
-            file_names: self.file_names,
-            log_patterns: self.log_patterns.clone(),
-            knobs: self.knobs.clone(),
-            disk_budget: self.disk_budget,
-            follows_membership: self.follows_membership,
-            needs_every_voter: self.needs_every_voter,
             boot_announcement: None,
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
+            ..self.clone()
         }
     }
 

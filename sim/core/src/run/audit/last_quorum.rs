@@ -112,6 +112,12 @@ impl<J: TestOracle> Audits<'_, J> {
         self.usual_audit_timeout() + allowance
     }
 
+    /// Returns the checker of a fork. It counts the acknowledgements in flight as received.
+    fn auditor(&self) -> J::Auditor {
+        let sent = self.world.cluster().sent();
+        self.world.observer().0.auditor(&sent)
+    }
+
     /// Checks that `quorum`, which needs the vote of the old copy in `copy`, serves no reads on its own.
     pub(crate) fn old_copy_audit(&mut self, copy: Node, quorum: &[Node]) -> StepResult {
         if !self.may_audit(LAST_QUORUM_AUDIT) {
@@ -119,10 +125,8 @@ impl<J: TestOracle> Audits<'_, J> {
         }
         self.log.quorum_audits += 1;
         let auditor = AssertionFilter(self.world.observer().0.auditor(&[]));
-        let (within, mut fork) = (
-            self.audit_timeout(),
-            self.world.fork_with_outage(quorum, auditor),
-        );
+        let within = self.audit_timeout();
+        let mut fork = self.world.fork_with_outage(quorum, auditor);
         let answered = self.in_fork(&mut fork, (0, 0), &describe_survivors(quorum), |fork| {
             fork.run_recoveries();
             fork.sim_mut().read_all_keys(within)
@@ -201,12 +205,7 @@ impl<J: TestOracle> Audits<'_, J> {
     /// Returns a fork in which all replicas have lost power and recovered.
     fn recover_all(&mut self, within: Span) -> Result<World<J::Auditor>, RunFailure> {
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
-        let auditor = self
-            .world
-            .observer()
-            .0
-            .auditor(&self.world.cluster().sent());
-        let mut recovered = self.world.fork_with_outage(&all, auditor);
+        let mut recovered = self.world.fork_with_outage(&all, self.auditor());
         let result = self.in_fork(&mut recovered, (0, 0), OUTAGE, World::run_recoveries);
         // The replica that has violated an assertion may be in none of the audited quorums.
         let assertion = recovered
@@ -241,14 +240,7 @@ impl<J: TestOracle> Audits<'_, J> {
         let copy = recovered.and_then(|it| it.quorum_fork(quorum));
         let is_up = copy.is_some();
         let before = recovered.filter(|_| is_up).map_or((0, 0), World::bug);
-        let mut fork = copy.unwrap_or_else(|| {
-            let auditor = self
-                .world
-                .observer()
-                .0
-                .auditor(&self.world.cluster().sent());
-            self.world.fork_with_outage(quorum, auditor)
-        });
+        let mut fork = copy.unwrap_or_else(|| self.world.fork_with_outage(quorum, self.auditor()));
         let answered = self.in_fork(&mut fork, before, &describe_survivors(quorum), |fork| {
             if !is_up {
                 fork.run_recoveries();
@@ -263,12 +255,7 @@ impl<J: TestOracle> Audits<'_, J> {
         if !continues {
             return Ok(());
         }
-        let auditor = self
-            .world
-            .observer()
-            .0
-            .auditor(&self.world.cluster().sent());
-        let mut fork = fork.fork_with_outage(quorum, auditor);
+        let mut fork = fork.fork_with_outage(quorum, self.auditor());
         let description = format!("{} and lost power again", describe_survivors(quorum));
         let answered = self.in_fork(&mut fork, (0, 0), &description, |fork| {
             let answered = serve_after_second_outage(fork, within);
@@ -381,12 +368,7 @@ impl<J: TestOracle> Audits<'_, J> {
         for reply in &sent {
             let _ = recorders.on(reply.stamp, &reply.as_event());
         }
-        let observers = || {
-            (
-                self.world.observer().0.auditor(&sent),
-                Some(recorders.clone()),
-            )
-        };
+        let observers = || (self.auditor(), Some(recorders.clone()));
         let mut fork = self.world.fork_with_outage(&all, observers());
         // If the audit panicked, it panics again here, and the event log ends at that point.
         let _ = catch_panic(|| {
@@ -404,7 +386,7 @@ impl<J: TestOracle> Audits<'_, J> {
             fork.sim_mut().read_all_keys(within);
             if last == Outage::Second {
                 let recorders = fork.observer_mut().1.take();
-                fork = fork.fork_with_outage(quorum, (observers().0, recorders));
+                fork = fork.fork_with_outage(quorum, (self.auditor(), recorders));
                 serve_after_second_outage(&mut fork, within);
             }
         });

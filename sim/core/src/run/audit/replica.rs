@@ -57,15 +57,8 @@ impl<J: TestOracle> Audits<'_, J> {
 
     /// Checks that the replicas which have recovered from the last fault serve a read promptly.
     pub(in crate::run) fn audit_quiet_replicas(&mut self) -> StepResult {
-        let interval = Span(
-            self.plan
-                .cluster
-                .knobs
-                .election_timeout
-                .1
-                .0
-                .saturating_mul(QUIET_ELECTIONS),
-        );
+        let election = self.world.cluster().config.max_election_timeout();
+        let interval = Span(election.0.saturating_mul(QUIET_ELECTIONS));
         self.log.next_quiet_audit = self.world.now() + interval;
         if self.world.platform().replica_duty != ReplicaDuty::Serve || !self.world.script_is_done()
         {
@@ -105,14 +98,8 @@ impl<J: TestOracle> Audits<'_, J> {
         occasion: Occasion,
         within: Span,
     ) -> StepResult {
-        nodes.retain(|node| {
-            !self
-                .world
-                .cluster()
-                .storage_checks
-                .injected
-                .copy_lost(*node)
-        });
+        let injected = &self.world.cluster().storage_checks.injected;
+        nodes.retain(|node| !injected.copy_lost(*node));
         if nodes.is_empty()
             || self.plan.cluster.replicas == 1
             || self.rules.is_past_corruption_budget(self.world.cluster())
