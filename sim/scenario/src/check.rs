@@ -17,8 +17,6 @@ use crate::value::{PerReplica, Ranged};
 use crate::workload::{self, OPERATIONS_MAX};
 use crate::{lint, overrides};
 
-pub use crate::constants::{EVENTS, SEGMENT_UNIT};
-
 /// The default heartbeat interval, in nanoseconds. A plan lowers it to a third of the minimum
 /// election timeout.
 pub const HEARTBEAT: i64 = 25_000_000;

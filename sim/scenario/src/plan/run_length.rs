@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::RunLimits;
-use crate::check::EVENTS;
+use crate::constants::EVENTS;
 
 /// Returns the length of a run as a multiple of the default event limit, at least 1.
 pub fn length(end: &RunLimits) -> u32 {

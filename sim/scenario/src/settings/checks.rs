@@ -2,26 +2,18 @@
 
 use std::fmt::Write;
 
-//DROP
 use toml::Spanned;
 
 use super::{draw_or, section_form};
-//DROP
 use crate::choices::PPM_CERTAIN;
-//DROP
 use crate::form::Maybe;
 use crate::key_types::ValueKind;
 use crate::keys::RATE;
-//DROP
 use crate::model::Scenario;
 use crate::names::NameCategory;
-//DROP
-//DROP
-//DROP
 use crate::plan::Plan;
 use crate::plan::reproducer_values::{join, quoted, unit};
 use crate::plan::rng::{PlanKey, PlanRng};
-//DROP
 use crate::units::Rate;
 use crate::value::Ranged;
 

@@ -2,26 +2,16 @@
 
 use std::fmt::Write;
 
-//DROP
 use toml::Spanned;
 
 use super::section_form;
-//DROP
-//DROP
 
-//DROP
 use crate::form::Maybe;
 use crate::key_types::{UnitInfo, ValueKind};
-//DROP
 use crate::model::Scenario;
-//DROP
-//DROP
-//DROP
-//DROP
 use crate::plan::Plan;
 use crate::plan::reproducer_values::{join, unit};
 use crate::plan::rng::{PlanKey, PlanRng};
-//DROP
 use crate::units::{Drift, Offset, Unit};
 use crate::value::PerReplica;
 

@@ -4,18 +4,13 @@ use std::fmt::Write;
 
 use synod_adapter::ids::{Node, REPLICAS_MAX};
 use synod_adapter::settings::EngineSettings;
-//DROP
 
 use super::section_form;
-//DROP
-//DROP
 use crate::constants::VERSION_MAX;
-//DROP
 use crate::key_types::ValueKind;
 use crate::keys::{COUNT, MS, SECOND, TIME, TIME_MAX};
 use crate::kinds::added_keys;
 use crate::model::Scenario;
-//DROP
 use crate::plan::Plan;
 use crate::plan::faults::draw_version;
 use crate::plan::reproducer::write_optional;

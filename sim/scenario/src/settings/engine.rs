@@ -7,7 +7,8 @@ use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::Span;
 
 use super::{Printed, Syntax, always, draw_or, if_changed, section};
-use crate::check::{ELECTION, HEARTBEAT, SEGMENT_UNIT};
+use crate::check::{ELECTION, HEARTBEAT};
+use crate::constants::SEGMENT_UNIT;
 use crate::key_types::{ValueKind, keywords};
 use crate::keys::{HOUR, MS, RATE, SECOND, SIZE, TIME};
 use crate::log_medium::{self, LogMedium};

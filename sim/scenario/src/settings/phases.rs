@@ -5,26 +5,17 @@ use std::fmt::Write;
 use synod_adapter::ids::Node;
 use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
-//DROP
 
 use super::{draw_or, section_form};
-use crate::check::EVENTS;
-//DROP
-use crate::constants::{HEAL_AT, PROGRESS_WITHIN};
+use crate::constants::{EVENTS, HEAL_AT, PROGRESS_WITHIN};
 use crate::fault::NonCoreFault;
 use crate::form::Core;
 use crate::key_types::{ValueKind, keywords};
 use crate::keys::{MS, TIME, TIME_MAX};
-//DROP
 use crate::model::Scenario;
-//DROP
-//DROP
-//DROP
-//DROP
 use crate::plan::reproducer_values::{nodes, span, time, word};
 use crate::plan::rng::{PlanKey, PlanRng};
 use crate::plan::{Disk, Network, Plan, Workload};
-//DROP
 use crate::units::Time;
 use crate::value::{Choice, Ranged};
 
