@@ -123,7 +123,7 @@ mod custom;
 pub mod history;
 #[doc(hidden)]
 pub mod internal;
-#[cfg(feature = "readers")]
+
 pub use checker::budget::{Budget, Exhausted};
 pub use custom::{
     CheckResult, Counterexample, History, HistoryError, Model, NondeterministicModel, OperationId,
