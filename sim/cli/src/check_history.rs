@@ -13,12 +13,12 @@ use serde_json::{Map, Value};
 use synod_linearizability::checker::budget::{Budget, Exhausted};
 use synod_linearizability::checker::check::{Report, Verdict};
 use synod_linearizability::checker::explanation::{Explanation, json, text};
-use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::checker::models::check_model;
 use synod_linearizability::checker::pipeline::Method;
 use synod_linearizability::checker::sensitivity::convention_warnings;
 use synod_linearizability::history::input::{
-    ConventionOverrides, Conventions, DataType, FailedCas, Format, HistoryStats, Nil, ReadOptions,
-    TimeField, has_memory,
+    BuiltinModel, ConventionOverrides, Conventions, FailedCas, Format, HistoryStats, Nil,
+    ReadOptions, TimeField, has_memory,
 };
 use synod_linearizability::history::recorded::RecordedHistory;
 use synod_linearizability::history::values::ABSENT;
@@ -149,15 +149,15 @@ pub enum ModelArg {
 }
 
 impl ModelArg {
-    fn data_type(self) -> DataType {
+    fn data_type(self) -> BuiltinModel {
         match self {
-            Self::Register | Self::TotalQueue => DataType::Register,
-            Self::Kv => DataType::KeyValue,
-            Self::Mutex => DataType::Mutex,
-            Self::Set => DataType::Set,
-            Self::Queue => DataType::Queue,
-            Self::MultiRegister => DataType::MultiRegister,
-            Self::Counter => DataType::Counter,
+            Self::Register | Self::TotalQueue => BuiltinModel::Register,
+            Self::Kv => BuiltinModel::KeyValue,
+            Self::Mutex => BuiltinModel::Mutex,
+            Self::Set => BuiltinModel::Set,
+            Self::Queue => BuiltinModel::Queue,
+            Self::MultiRegister => BuiltinModel::MultiRegister,
+            Self::Counter => BuiltinModel::Counter,
         }
     }
 }
@@ -256,7 +256,7 @@ fn check(
         budget.bytes /= 2;
     }
     let start = Instant::now();
-    let (mut report, why) = check_data_type(&loaded.history, loaded.data_type, budget);
+    let (mut report, why) = check_model(&loaded.history, loaded.data_type, budget);
     report.certified |= why.as_ref().is_some_and(|why| why.searched);
     let seconds = start.elapsed().as_secs_f64();
     let mut warnings = std::mem::take(&mut loaded.warnings);

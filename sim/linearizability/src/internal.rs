@@ -2,7 +2,7 @@
 
 use crate::checker::online::OnlineChecker;
 #[cfg(feature = "readers")]
-use crate::history::input::{DataType, Nil, ReadOptions, TimeField};
+use crate::history::input::{BuiltinModel, Nil, ReadOptions, TimeField};
 use crate::history::recorded::RecordedHistory;
 
 /// Returns the keys of `history` that are not yet known to be linearizable, with all their operations.
@@ -15,7 +15,7 @@ pub fn unproved_history(history: &OnlineChecker) -> RecordedHistory {
 #[cfg(feature = "readers")]
 #[must_use]
 pub fn for_total_queue(mut options: ReadOptions) -> ReadOptions {
-    options.data_type = DataType::Queue;
+    options.data_type = BuiltinModel::Queue;
     options.wanted.nil = Some(Nil::Absent);
     options.time_field = TimeField::LineOrder;
     options.only_counts = true;

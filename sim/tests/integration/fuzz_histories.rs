@@ -14,9 +14,9 @@ use proptest::prelude::*;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{Verdict, check};
 use synod_linearizability::checker::explanation::{explain, text};
-use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{
-    BuiltinModel, DataType, Format, HistoryReader, ReadOptions, read,
+    BuiltinModel, Format, HistoryReader, ReadOptions, read,
 };
 use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
@@ -61,15 +61,15 @@ const BUDGET: Budget = Budget {
 
 fn read_and_check(bytes: &[u8]) {
     for data_type in [
-        DataType::Mutex,
-        DataType::Set,
-        DataType::Queue,
-        DataType::MultiRegister,
-        DataType::Counter,
+        BuiltinModel::Mutex,
+        BuiltinModel::Set,
+        BuiltinModel::Queue,
+        BuiltinModel::MultiRegister,
+        BuiltinModel::Counter,
     ] {
         let mut reader = HistoryReader::new(ReadOptions::new(data_type));
         if let Ok(loaded) = reader.read(bytes).and_then(|()| reader.finish())
-            && let (_, Some(why)) = check_data_type(&loaded.history, data_type, BUDGET)
+            && let (_, Some(why)) = check_model(&loaded.history, data_type, BUDGET)
         {
             assert!(!text::explanation(&loaded.history, &why).is_empty());
         }

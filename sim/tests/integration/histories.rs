@@ -43,15 +43,8 @@ fn model(name: &str) -> ModelArg {
 }
 
 fn builtin_model(name: &str) -> BuiltinModel {
-    match name {
-        "register" => BuiltinModel::Register,
-        "kv" => BuiltinModel::KeyValue,
-        "mutex" => BuiltinModel::Mutex,
-        "set" => BuiltinModel::Set,
-        "queue" => BuiltinModel::Queue,
-        "multi-register" => BuiltinModel::MultiRegister,
-        other => panic!("unknown model {other}"),
-    }
+    let mut all = BuiltinModel::ALL.iter();
+    *all.find(|it| it.name() == name).expect("the model exists")
 }
 
 fn files(folder: &str) -> Vec<PathBuf> {

@@ -21,7 +21,7 @@ use crate::checker::pipeline::{
 };
 use crate::checker::program_order::{ProgramOrderMachine, program_order_constraints};
 use crate::checker::{queue_order, set_order};
-use crate::history::data_type::{BuiltinModel, DataType};
+use crate::history::data_type::BuiltinModel;
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
 use crate::history::recorded::{
@@ -38,22 +38,16 @@ pub fn check_model(
     model: BuiltinModel,
     budget: Budget,
 ) -> (Report, Option<Explanation>) {
-    check_data_type(history, DataType::of(model), budget)
-}
-
-/// Checks a history of any data type, and explains why if it is not linearizable.
-#[must_use]
-pub fn check_data_type(
-    history: &RecordedHistory,
-    data_type: DataType,
-    budget: Budget,
-) -> (Report, Option<Explanation>) {
-    check_in_detail(history, data_type, budget, Detail::Explanation)
+    check_in_detail(history, model, budget, Detail::Explanation)
 }
 
 /// Checks a history without the cost of an explanation.
 #[cfg(feature = "readers")]
-pub(super) fn verdict(history: &RecordedHistory, data_type: DataType, budget: Budget) -> Verdict {
+pub(super) fn verdict(
+    history: &RecordedHistory,
+    data_type: BuiltinModel,
+    budget: Budget,
+) -> Verdict {
     check_in_detail(history, data_type, budget, Detail::Verdict)
         .0
         .verdict
@@ -68,12 +62,12 @@ enum Detail {
 
 fn check_in_detail(
     history: &RecordedHistory,
-    data_type: DataType,
+    data_type: BuiltinModel,
     budget: Budget,
     detail: Detail,
 ) -> (Report, Option<Explanation>) {
     match data_type {
-        DataType::Register | DataType::KeyValue | DataType::Mutex => {
+        BuiltinModel::Register | BuiltinModel::KeyValue | BuiltinModel::Mutex => {
             let report = check(history, budget);
             let explanation = match report.verdict {
                 Verdict::NotLinearizable { key } if detail == Detail::Explanation => {
@@ -83,10 +77,10 @@ fn check_in_detail(
             };
             (report, explanation)
         }
-        DataType::Set => check_object(&Set, history, budget, detail),
-        DataType::Queue => check_object(&Queue, history, budget, detail),
-        DataType::Counter => check_object(&Counter::of(history), history, budget, detail),
-        DataType::MultiRegister => {
+        BuiltinModel::Set => check_object(&Set, history, budget, detail),
+        BuiltinModel::Queue => check_object(&Queue, history, budget, detail),
+        BuiltinModel::Counter => check_object(&Counter::of(history), history, budget, detail),
+        BuiltinModel::MultiRegister => {
             let initial = history.initial;
             check_object(&MultiRegister { initial }, history, budget, detail)
         }

@@ -5,7 +5,7 @@ use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
 use crate::checker::models::verdict;
 use crate::history::input::{
-    ConventionOverrides, Conventions, DataType, FailedCas, LoadedHistory, Nil,
+    BuiltinModel, ConventionOverrides, Conventions, FailedCas, LoadedHistory, Nil,
 };
 use crate::history::values::{ABSENT, ValueId, ValueKind};
 
@@ -84,7 +84,7 @@ fn passes_from_zero(loaded: &mut LoadedHistory, budget: Budget) -> bool {
     let history = &mut loaded.history;
     let has_registers = matches!(
         loaded.data_type,
-        DataType::Register | DataType::KeyValue | DataType::MultiRegister
+        BuiltinModel::Register | BuiltinModel::KeyValue | BuiltinModel::MultiRegister
     );
     let mut values = (0..).map(ValueId).take(history.values.len());
     let zero = values.find(|value| history.values.get(*value) == Some((ValueKind::Other, b"0")));

@@ -1,6 +1,6 @@
 //! The built-in data types that a history file can describe.
 
-/// A built-in model. [`DataType`] lists these and the models that were added later.
+/// The data type that a history operates on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BuiltinModel {
     /// One register; operations have no key.
@@ -15,30 +15,11 @@ pub enum BuiltinModel {
     Queue,
     /// Registers that transactions read and write, several at once.
     MultiRegister,
-}
-
-/// The data type that a history operates on: any [`BuiltinModel`], or one that `BuiltinModel` cannot list because
-/// it is exhaustive.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum DataType {
-    /// One register.
-    Register,
-    /// A register for every key.
-    KeyValue,
-    /// A lock.
-    Mutex,
-    /// A set.
-    Set,
-    /// A FIFO queue.
-    Queue,
-    /// Registers under read-write transactions.
-    MultiRegister,
     /// An integer that clients add to and read.
     Counter,
 }
 
-impl DataType {
+impl BuiltinModel {
     /// Every data type.
     pub const ALL: &[Self] = &[
         Self::Register,
@@ -49,19 +30,6 @@ impl DataType {
         Self::MultiRegister,
         Self::Counter,
     ];
-
-    /// The data type of `model`.
-    #[must_use]
-    pub const fn of(model: BuiltinModel) -> Self {
-        match model {
-            BuiltinModel::Register => Self::Register,
-            BuiltinModel::KeyValue => Self::KeyValue,
-            BuiltinModel::Mutex => Self::Mutex,
-            BuiltinModel::Set => Self::Set,
-            BuiltinModel::Queue => Self::Queue,
-            BuiltinModel::MultiRegister => Self::MultiRegister,
-        }
-    }
 
     /// The value of `--model` that selects it.
     #[must_use]

@@ -43,17 +43,18 @@ use std::io::BufRead;
 
 use crate::history::recorded::RecordedHistory;
 
-pub use crate::history::data_type::{BuiltinModel, DataType};
+pub use crate::history::data_type::BuiltinModel;
 pub use convention::{ConventionOverrides, Conventions, FailedCas, Nil};
 pub use error::InputError;
 pub use format::Format;
 pub use limits::{FILE_MAX_BYTES, has_memory};
-pub use loaded::{Input, LoadedHistory};
+pub use loaded::LoadedHistory;
 pub use options::{ReadOptions, TimeField};
 pub use reader::HistoryReader;
 pub use stats::{FunctionStats, HistoryStats};
 
-/// Reads a history to its end, under the default conventions.
+/// Reads a history to its end, under the default conventions. Use [`HistoryReader`] for other
+/// conventions, and to get the warnings too.
 ///
 /// # Errors
 /// Returns the malformed lines, or the first line that is inconsistent with earlier ones.
@@ -62,33 +63,10 @@ pub fn read(
     format: Format,
     model: BuiltinModel,
 ) -> Result<RecordedHistory, InputError> {
-    read_as(input, format, model, &ConventionOverrides::default()).map(|input| input.history)
-}
-
-/// Reads a history to its end, with the overrides in `wanted`. Use [`HistoryReader`] to get the
-/// warnings too.
-///
-/// # Errors
-/// As for [`read`], and also if the initial value in `wanted` is invalid.
-pub fn read_as(
-    input: impl BufRead,
-    format: Format,
-    model: BuiltinModel,
-    wanted: &ConventionOverrides,
-) -> Result<Input, InputError> {
     let mut reader = HistoryReader::new(ReadOptions {
         format,
-        wanted: wanted.clone(),
-        ..ReadOptions::new(DataType::of(model))
+        ..ReadOptions::new(model)
     });
     reader.read(input)?;
-    let LoadedHistory {
-        history,
-        conventions,
-        ..
-    } = reader.finish()?;
-    Ok(Input {
-        history,
-        conventions,
-    })
+    Ok(reader.finish()?.history)
 }

@@ -7,8 +7,8 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::Verdict;
-use synod_linearizability::checker::models::check_data_type;
-use synod_linearizability::history::input::{DataType, HistoryReader, Nil, ReadOptions};
+use synod_linearizability::checker::models::check_model;
+use synod_linearizability::history::input::{BuiltinModel, HistoryReader, Nil, ReadOptions};
 
 #[derive(Clone)]
 struct Operation {
@@ -37,24 +37,26 @@ impl State {
     /// `None` if a comparison failed.
     fn step(
         &mut self,
-        data_type: DataType,
+        data_type: BuiltinModel,
         kind: u64,
         number: u64,
     ) -> (&'static str, Value, Option<Value>) {
         let (n, null) = (json!(number), Value::Null);
         let register = &mut self.registers[0];
         match (data_type, kind) {
-            (DataType::Register | DataType::KeyValue, 0) => {
+            (BuiltinModel::Register | BuiltinModel::KeyValue, 0) => {
                 *register = n.clone();
                 ("write", n.clone(), Some(n))
             }
-            (DataType::Register | DataType::KeyValue, 1) => {
+            (BuiltinModel::Register | BuiltinModel::KeyValue, 1) => {
                 let pair = json!([number, number + 1]);
                 let swapped = (*register == n).then(|| *register = pair[1].clone());
                 ("cas", pair.clone(), swapped.map(|()| pair))
             }
-            (DataType::Register | DataType::KeyValue, _) => ("read", null, Some(register.clone())),
-            (DataType::Mutex, _) => {
+            (BuiltinModel::Register | BuiltinModel::KeyValue, _) => {
+                ("read", null, Some(register.clone()))
+            }
+            (BuiltinModel::Mutex, _) => {
                 let (f, from) = [("acquire", 0), ("release", 1)][usize::from(kind % 2 == 1)];
                 (
                     f,
@@ -64,31 +66,33 @@ impl State {
                         .map(|()| Value::Null),
                 )
             }
-            (DataType::Set, 0) => {
+            (BuiltinModel::Set, 0) => {
                 self.items.push(number);
                 ("add", n.clone(), Some(n))
             }
-            (DataType::Set, 1) => {
+            (BuiltinModel::Set, 1) => {
                 self.items.retain(|item| *item != number);
                 ("remove", n.clone(), Some(n))
             }
-            (DataType::Set, 2) => ("contains", n, Some(json!(self.items.contains(&number)))),
-            (DataType::Set, _) => ("read", null, Some(json!(BTreeSet::from_iter(&self.items)))),
-            (DataType::Queue, 0 | 1) => {
+            (BuiltinModel::Set, 2) => ("contains", n, Some(json!(self.items.contains(&number)))),
+            (BuiltinModel::Set, _) => ("read", null, Some(json!(BTreeSet::from_iter(&self.items)))),
+            (BuiltinModel::Queue, 0 | 1) => {
                 self.items.push(number);
                 ("enqueue", n.clone(), Some(n))
             }
-            (DataType::Queue, 2) => {
+            (BuiltinModel::Queue, 2) => {
                 let front = (!self.items.is_empty()).then(|| self.items.remove(0));
                 ("dequeue", null, Some(json!(front)))
             }
-            (DataType::Queue, _) => ("drain", null, Some(json!(std::mem::take(&mut self.items)))),
-            (DataType::Counter, 0 | 1) => {
+            (BuiltinModel::Queue, _) => {
+                ("drain", null, Some(json!(std::mem::take(&mut self.items))))
+            }
+            (BuiltinModel::Counter, 0 | 1) => {
                 self.sum += number;
                 ("add", n.clone(), Some(n))
             }
-            (DataType::Counter, _) => ("read", null, Some(json!(self.sum))),
-            (DataType::MultiRegister, _) => {
+            (BuiltinModel::Counter, _) => ("read", null, Some(json!(self.sum))),
+            (BuiltinModel::MultiRegister, _) => {
                 let written = usize::from(kind % 2 == 1);
                 self.registers[written] = n;
                 let txn = |read: &Value| json!([["w", written, number], ["r", 1 - written, read]]);
@@ -100,7 +104,7 @@ impl State {
 }
 
 /// Generates a run with overlapping operations, failures and timeouts. A faulty run loses updates.
-fn generate(data_type: DataType, is_keyed: bool, is_faulty: bool, seed: u64) -> Vec<Operation> {
+fn generate(data_type: BuiltinModel, is_keyed: bool, is_faulty: bool, seed: u64) -> Vec<Operation> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut below = |bound: u64| rng.next_u64() % bound;
     let mut states: BTreeMap<Option<u64>, State> = BTreeMap::new();
@@ -308,7 +312,7 @@ fn is_linearizable(options: &ReadOptions, name: &str, bytes: &[u8]) -> bool {
     let loaded = reader.read(bytes).and_then(|()| reader.finish());
     let loaded = loaded
         .unwrap_or_else(|error| panic!("{name}: {error}\n{}", String::from_utf8_lossy(bytes)));
-    match check_data_type(&loaded.history, loaded.data_type, Budget::default())
+    match check_model(&loaded.history, loaded.data_type, Budget::default())
         .0
         .verdict
     {
@@ -320,9 +324,9 @@ fn is_linearizable(options: &ReadOptions, name: &str, bytes: &[u8]) -> bool {
 #[test]
 #[ignore = "long"]
 fn run_has_the_same_verdict_in_every_format() {
-    for &data_type in DataType::ALL {
+    for &data_type in BuiltinModel::ALL {
         for is_keyed in [true, false] {
-            if data_type == DataType::KeyValue && !is_keyed {
+            if data_type == BuiltinModel::KeyValue && !is_keyed {
                 continue;
             }
             let mut violations = 0;
@@ -333,7 +337,7 @@ fn run_has_the_same_verdict_in_every_format() {
                 let mut formats = jepsen_formats(&run);
                 // A `key` field is an error in the register model. Tuples select Knossos' reading
                 // of nil, so a comparison with `key` fields has to fix that convention.
-                if !is_keyed || data_type != DataType::Register && seed % 4 < 2 {
+                if !is_keyed || data_type != BuiltinModel::Register && seed % 4 < 2 {
                     formats.extend(keyed_formats(&run));
                     options.wanted.nil = is_keyed.then_some(Nil::Absent);
                 }

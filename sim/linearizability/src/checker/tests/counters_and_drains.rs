@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
-use crate::checker::models::check_data_type;
-use crate::history::input::{DataType, HistoryReader, ReadOptions};
+use crate::checker::models::check_model;
+use crate::history::input::{BuiltinModel, HistoryReader, ReadOptions};
 
 /// An atomic step of an operation.
 #[derive(Clone, Copy, Debug)]
@@ -56,7 +56,7 @@ fn has_order(operations: &[Operation], done: &mut [usize], sum: i64, queue: &[i6
     })
 }
 
-fn is_linearizable(operations: &[Operation], data_type: DataType) -> bool {
+fn is_linearizable(operations: &[Operation], data_type: BuiltinModel) -> bool {
     let render = |operation: &Operation| {
         let dequeued = |step: &Step| {
             if let Step::Dequeue(value) = step {
@@ -92,7 +92,7 @@ fn is_linearizable(operations: &[Operation], data_type: DataType) -> bool {
         .finish()
         .expect("the generated history is well-formed")
         .history;
-    let (report, why) = check_data_type(&history, data_type, Budget::default());
+    let (report, why) = check_model(&history, data_type, Budget::default());
     assert!(
         !matches!(report.verdict, Verdict::Unknown { .. }),
         "{report:?}"
@@ -113,7 +113,7 @@ fn with_rng<T>(seed: u64, draw: impl FnOnce(Below<'_>) -> T) -> T {
     draw(&mut |bound| i64::from(rng.next_u32()) % bound)
 }
 
-fn agrees_with_brute_force(data_type: DataType, draw: impl Fn(Below<'_>) -> Vec<Vec<Step>>) {
+fn agrees_with_brute_force(data_type: BuiltinModel, draw: impl Fn(Below<'_>) -> Vec<Vec<Step>>) {
     let mut seen = [0; 2];
     for seed in 0..super::scaled(20_000).into() {
         let operations: Vec<Operation> = with_rng(seed, |below| {
@@ -141,7 +141,7 @@ fn agrees_with_brute_force(data_type: DataType, draw: impl Fn(Below<'_>) -> Vec<
 
 #[test]
 fn counters_agree_with_brute_force() {
-    agrees_with_brute_force(DataType::Counter, |below| {
+    agrees_with_brute_force(BuiltinModel::Counter, |below| {
         let lowest = -2 * below(2);
         let step = |at| {
             vec![if at < 5 {
@@ -156,7 +156,7 @@ fn counters_agree_with_brute_force() {
 
 #[test]
 fn drains_agree_with_brute_force() {
-    agrees_with_brute_force(DataType::Queue, |below| {
+    agrees_with_brute_force(BuiltinModel::Queue, |below| {
         // Some histories enqueue a value twice, which only the searches can decide.
         let distinct = 3 + below(4).min(1);
         let mut operations: Vec<Vec<Step>> = (0..4)
@@ -199,5 +199,5 @@ fn a_long_counter_history_with_many_timeouts_is_decided() {
         };
         (10..10_000).map(operation).collect()
     });
-    assert!(is_linearizable(&operations, DataType::Counter));
+    assert!(is_linearizable(&operations, BuiltinModel::Counter));
 }

@@ -1,6 +1,6 @@
 //! Builds a history from parsed events, and chooses its conventions.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::convention::{ConventionOverrides, Conventions};
 use crate::history::input::edn::Edn;
 use crate::history::input::error::InputError;
@@ -34,7 +34,7 @@ const EXPECTED: &str = "lines such as `{\"process\": 0, \"type\": \"invoke\", \"
 
 /// Collects events and errors.
 pub struct HistoryBuilder {
-    data_type: DataType,
+    data_type: BuiltinModel,
     only_counts: bool,
     /// The first line whose function is ignored, and its error.
     ignored: Option<(u32, ParseError)>,
@@ -257,12 +257,15 @@ impl HistoryBuilder {
             }
         }
         let zero = Edn::Integer("0".into());
-        let start = initial.or((self.data_type == DataType::Counter).then_some(&zero));
+        let start = initial.or((self.data_type == BuiltinModel::Counter).then_some(&zero));
         history.initial = start.map_or(ABSENT, |start| start.intern(&mut history.values));
         strings::check_appends(&history)?;
 
-        let is_store =
-            is_store && matches!(self.data_type, DataType::Register | DataType::KeyValue);
+        let is_store = is_store
+            && matches!(
+                self.data_type,
+                BuiltinModel::Register | BuiltinModel::KeyValue
+            );
         if is_store
             && initial != Some(&Edn::Nil)
             && equate_nil_with_empty(&mut history, &mut ambiguous)
@@ -276,7 +279,7 @@ impl HistoryBuilder {
             );
         }
         let is_jepsen_test = self.has_nemesis || self.detector.layout() == Some(Layout::Tuples);
-        let follows_knossos = is_jepsen_test && !is_store && self.data_type != DataType::Queue;
+        let follows_knossos = is_jepsen_test && !is_store && self.data_type != BuiltinModel::Queue;
         let conventions = if follows_knossos {
             Conventions::EDN
         } else {

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::function::Function;
 use crate::history::input::line_error::ParseError;
@@ -145,11 +145,11 @@ impl Event {
         kind: Kind,
         name: &str,
         value: Option<Edn>,
-        data_type: DataType,
+        data_type: BuiltinModel,
     ) -> Result<Self, ParseError> {
         let function = match Function::named(name) {
             // Jepsen's multi-register workloads call a transaction that only reads a `:read`.
-            Some(Function::Read | Function::Write) if data_type == DataType::MultiRegister => {
+            Some(Function::Read | Function::Write) if data_type == BuiltinModel::MultiRegister => {
                 Function::Txn
             }
             Some(function) => function,

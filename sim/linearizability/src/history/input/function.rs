@@ -1,6 +1,6 @@
 //! The function names of operations (Jepsen's `:f`), and the models that support each.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 
 /// The function of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,8 +64,8 @@ impl Function {
     }
 
     /// The data types that have this function.
-    pub fn data_types(self) -> &'static [DataType] {
-        use DataType::{Counter, KeyValue, MultiRegister, Mutex, Queue, Register, Set};
+    pub fn data_types(self) -> &'static [BuiltinModel] {
+        use BuiltinModel::{Counter, KeyValue, MultiRegister, Mutex, Queue, Register, Set};
         match self {
             Self::Read => &[Register, KeyValue, Set, Counter],
             Self::Write | Self::Cas | Self::Append | Self::Delete => &[Register, KeyValue],

@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::ProcessId;
 use crate::history::input::json::{EXPONENT_MAX, describe};
@@ -93,13 +93,13 @@ pub enum ParseError {
     #[error("unknown {0} {value:.60}: expected {2}", value = .1.canonical())]
     UnknownName(&'static str, Edn, &'static str),
     #[error("unknown f {0:?}: expected {known}", known = .1.functions())]
-    UnknownFunction(String, DataType),
+    UnknownFunction(String, BuiltinModel),
     /// The model in use, and the names of those that have the operation.
     #[error(
         "the {} model has only {}; this operation needs `--model {}`",
         .0.name(), .0.functions(), .1.join("` or `--model ")
     )]
-    WrongModel(DataType, Vec<&'static str>),
+    WrongModel(BuiltinModel, Vec<&'static str>),
     #[error(
         "the time {:.60} is neither a number below 10^20 nor a date such as \
          \"2024-03-01T10:00:00.25Z\"", .0.canonical()
@@ -117,7 +117,7 @@ pub enum ParseError {
     #[error("`{0:.60}` before the type is not a valid process")]
     InvalidProcess(String),
     #[error("expected an operation after the type ({all}), found `{1:.60}`", all = .0.functions())]
-    NoFunction(DataType, String),
+    NoFunction(BuiltinModel, String),
     #[error("unexpected `{0:.60}` after the value")]
     TextAfterValue(String),
     #[error(

@@ -2,20 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::convention::{Conventions, FailedCas, Nil};
 use crate::history::input::outcome::Interpretation;
 use crate::history::recorded::{Outcome, RecordedHistory};
 use crate::history::values::ValueId;
-
-/// A history and the conventions under which it was read.
-#[derive(Clone, Debug)]
-pub struct Input {
-    /// The history.
-    pub history: RecordedHistory,
-    /// The conventions in effect.
-    pub conventions: Conventions,
-}
 
 /// A history that can be reinterpreted under other conventions.
 #[derive(Clone, Debug)]
@@ -24,7 +15,7 @@ pub struct LoadedHistory {
     /// The operations, under [`LoadedHistory::conventions`].
     pub history: RecordedHistory,
     /// The data type that the operations are on.
-    pub data_type: DataType,
+    pub data_type: BuiltinModel,
     /// The conventions in effect.
     pub conventions: Conventions,
     /// Messages for the user about input that the reader ignored or had to guess at.

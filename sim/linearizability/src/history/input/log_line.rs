@@ -4,7 +4,7 @@
 //! skipped. A line that resembles an operation but does not parse is an error, because skipping it
 //! could hide a violation.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::{Edn, Reader};
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
@@ -13,7 +13,7 @@ use crate::history::input::text::Line;
 use crate::history::input::transaction;
 
 /// Parses one line.
-pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, ParseError> {
+pub fn parse(line: &Line, data_type: BuiltinModel) -> Result<Parsed, ParseError> {
     if line.is_blank_or_comment() {
         return Ok(Parsed::Other);
     }
@@ -93,7 +93,7 @@ fn operation(
     process: &str,
     kind: Kind,
     rest: &str,
-    data_type: DataType,
+    data_type: BuiltinModel,
 ) -> Result<Option<Parsed>, ParseError> {
     let (function, rest) = next_word(rest).unwrap_or(("", ""));
     let name = function
@@ -200,7 +200,7 @@ mod tests {
             text: text.trim_end_matches('\n').into(),
             terminated: text.ends_with('\n'),
         };
-        parse(&line, DataType::Register)
+        parse(&line, BuiltinModel::Register)
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Parses Jepsen's operation maps, in EDN or JSON: `process`, `type`, `f`, `value` and optional
 //! fields. Unknown fields are ignored, so that other tools may add their own.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
@@ -64,7 +64,7 @@ impl Fields for Object<'_> {
 pub fn parse(
     line: u32,
     map: &dyn Fields,
-    data_type: DataType,
+    data_type: BuiltinModel,
     time_field: Option<&str>,
 ) -> Result<Parsed, ParseError> {
     let missing = ParseError::MissingField;

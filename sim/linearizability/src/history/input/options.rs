@@ -1,6 +1,6 @@
 //! Settings for reading a history.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::convention::ConventionOverrides;
 use crate::history::input::format::Format;
 
@@ -22,7 +22,7 @@ pub enum TimeField {
 #[non_exhaustive]
 pub struct ReadOptions {
     /// The data type that the operations are on.
-    pub data_type: DataType,
+    pub data_type: BuiltinModel,
     /// The file format.
     pub format: Format,
     /// Overrides of the default conventions.
@@ -36,7 +36,7 @@ pub struct ReadOptions {
 impl ReadOptions {
     /// The defaults for a history of `data_type`.
     #[must_use]
-    pub fn new(data_type: DataType) -> Self {
+    pub fn new(data_type: BuiltinModel) -> Self {
         Self {
             data_type,
             format: Format::Auto,

@@ -1,6 +1,6 @@
 //! Interprets the values of events: the arguments of an invocation and the result of a completion.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
@@ -27,12 +27,12 @@ pub enum Interpretation {
 /// until `drain` expands it.
 pub fn invocation_of(
     event: &Event,
-    data_type: DataType,
+    data_type: BuiltinModel,
     values: &mut Values,
 ) -> Result<Invocation, EventError> {
     let value = event.value.as_ref().filter(|value| **value != Edn::Nil);
     let mut intern = |value: &Edn| match data_type {
-        DataType::Set | DataType::MultiRegister => value.intern_list(values),
+        BuiltinModel::Set | BuiltinModel::MultiRegister => value.intern_list(values),
         _ => value.intern(values),
     };
     let taken = || Edn::Text("taken".into());
@@ -69,7 +69,7 @@ pub fn invocation_of(
         (Function::Increment | Function::Decrement, _) => {
             Invocation::Add(intern(&delta(event.function, value)?))
         }
-        (Function::Add, _) if data_type == DataType::Counter => {
+        (Function::Add, _) if data_type == BuiltinModel::Counter => {
             Invocation::Add(intern(&delta(event.function, value)?))
         }
         (Function::Add, Some(value)) => Invocation::Add(intern(value)),
@@ -107,7 +107,7 @@ fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, EventError> {
 pub fn completed(
     event: &Event,
     operation: &RecordedOperation,
-    data_type: DataType,
+    data_type: BuiltinModel,
     values: &mut Values,
 ) -> Result<Interpretation, EventError> {
     match (event.kind, operation.asked) {
@@ -135,7 +135,7 @@ fn failed_cas(event: &Event, expected: ValueId, values: &mut Values) -> Interpre
 fn succeeded(
     event: &Event,
     operation: &RecordedOperation,
-    data_type: DataType,
+    data_type: BuiltinModel,
     values: &mut Values,
 ) -> Result<Interpretation, EventError> {
     let result = match (operation.asked, event.value.as_ref()) {
@@ -162,13 +162,13 @@ fn succeeded(
         (Invocation::Read | Invocation::Dequeue, Some(Edn::Nil)) => {
             return Ok(Interpretation::Nil([Outcome::Ok(ABSENT), Outcome::Fail]));
         }
-        (Invocation::Read, Some(value)) if data_type == DataType::Set => match value {
+        (Invocation::Read, Some(value)) if data_type == BuiltinModel::Set => match value {
             Edn::List(_) => value.intern_list(values),
             Edn::Set(members) => Edn::List(members.clone()).intern_list(values),
             _ => return Err(InvalidResult("a set's read", "a list of its members")),
         },
         (Invocation::Read, Some(value))
-            if data_type == DataType::Counter && value.as_integer::<i64>().is_none() =>
+            if data_type == BuiltinModel::Counter && value.as_integer::<i64>().is_none() =>
         {
             return Err(InvalidResult("a counter's read", "a 64-bit integer"));
         }
@@ -189,12 +189,12 @@ fn succeeded(
         (asked, _) if invocation_of(event, data_type, values) == Ok(asked) => ABSENT,
         // `Pairing` notes that this result is ignored.
         (Invocation::Add(_), Some(result))
-            if data_type == DataType::Counter && result.as_integer::<i64>().is_some() =>
+            if data_type == BuiltinModel::Counter && result.as_integer::<i64>().is_some() =>
         {
             ABSENT
         }
         (Invocation::Add(_) | Invocation::Remove(_), Some(changed))
-            if data_type == DataType::Set && changed.as_bool().is_some() =>
+            if data_type == BuiltinModel::Set && changed.as_bool().is_some() =>
         {
             changed.intern(values)
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
@@ -32,7 +32,7 @@ pub struct Pairing {
     pub ambiguous_nil: Option<u32>,
     /// For each key on which nil was enqueued, the number of those that were not delivered.
     nil_messages: BTreeMap<Option<String>, u32>,
-    data_type: DataType,
+    data_type: BuiltinModel,
     processes: BTreeMap<ProcessId, Process>,
     keys: BTreeMap<ValueId, u32>,
 }
@@ -72,7 +72,7 @@ fn members_of(value: &Edn) -> Option<Vec<Edn>> {
 
 impl Pairing {
     /// A history without operations.
-    pub fn new(data_type: DataType) -> Self {
+    pub fn new(data_type: BuiltinModel) -> Self {
         Self {
             history: RecordedHistory::default(),
             timeline: Timeline::default(),
@@ -329,7 +329,7 @@ impl Pairing {
     fn counter_value(&self, event: &Event) -> Option<i64> {
         let value = event.value.as_ref();
         value
-            .filter(|_| self.data_type == DataType::Counter)?
+            .filter(|_| self.data_type == BuiltinModel::Counter)?
             .as_integer()
     }
 
@@ -339,8 +339,8 @@ impl Pairing {
             .as_ref()
             .map(|key| key.intern(&mut self.history.values));
         let name = match (self.data_type, name) {
-            (DataType::KeyValue, None) => return Err(EventError::MissingKey),
-            (DataType::Register, Some(name)) if name != ABSENT && layout == Layout::Plain => {
+            (BuiltinModel::KeyValue, None) => return Err(EventError::MissingKey),
+            (BuiltinModel::Register, Some(name)) if name != ABSENT && layout == Layout::Plain => {
                 return Err(EventError::UnexpectedKey);
             }
             (_, name) => name.unwrap_or(ABSENT),

@@ -4,7 +4,7 @@
 //! Porcupine leaves `Input` and `Output` to the user. This module reads the usual shape, with an
 //! operation name, a key and a value. `etcd` reads the requests of etcd's robustness tests.
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
@@ -72,7 +72,7 @@ pub struct Operation {
 pub fn parse(
     interval: Interval,
     object: &Object<'_>,
-    data_type: DataType,
+    data_type: BuiltinModel,
 ) -> Result<Operation, ParseError> {
     let nested = object.find(&["input"]).map(Object::parse).transpose()?;
     let input = nested.as_ref().unwrap_or(object);
@@ -103,7 +103,7 @@ pub fn parse(
     // Go writes the zero value for a field that an operation does not use.
     invocation.key = input
         .find_value(&["key"])?
-        .filter(|key| data_type == DataType::KeyValue || key.name() != Some(""));
+        .filter(|key| data_type == BuiltinModel::KeyValue || key.name() != Some(""));
     invocation.time = interval.call;
     let mut completion = Event {
         value: None,
@@ -142,7 +142,7 @@ pub fn parse(
 /// Returns whether `Ok: false` was taken for an unknown outcome.
 fn complete(
     event: &mut Event,
-    data_type: DataType,
+    data_type: BuiltinModel,
     output: &Object<'_>,
     result: Option<Edn>,
 ) -> Result<bool, ParseError> {
@@ -186,7 +186,7 @@ fn complete(
     } else if event.function.returns_result() || event.function == Function::Txn {
         // `omitempty` drops the empty string, which a get of a missing key returns.
         event.value = result.or(event.get_or_put.then_some(Edn::Nil));
-    } else if data_type == DataType::Counter {
+    } else if data_type == BuiltinModel::Counter {
         event.value = result.filter(|result| result.as_integer::<i64>().is_some());
     } else if matches!(event.function, Function::Add | Function::Remove) {
         event.value = result.filter(|changed| changed.as_bool().is_some());

@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use serde_json::value::RawValue;
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::builder::HistoryBuilder;
 use crate::history::input::edn::{self, Edn};
 use crate::history::input::error::InputError;
@@ -32,9 +32,9 @@ const EDN_BATCH_BYTES: usize = if cfg!(test) { 1 } else { 1 << 20 };
 /// Reads one history from one or more files.
 ///
 /// ```
-/// use synod_linearizability::history::input::{DataType, HistoryReader, ReadOptions};
+/// use synod_linearizability::history::input::{BuiltinModel, HistoryReader, ReadOptions};
 ///
-/// let mut reader = HistoryReader::new(ReadOptions::new(DataType::Counter));
+/// let mut reader = HistoryReader::new(ReadOptions::new(BuiltinModel::Counter));
 /// reader.read(&b"0 :invoke :add 2\n0 :ok :add 2\n"[..])?;
 /// assert_eq!(reader.finish()?.history.operations.len(), 1);
 /// # Ok::<(), synod_linearizability::history::input::InputError>(())
@@ -154,10 +154,10 @@ impl HistoryReader {
         };
         let value = value.map_err(|error| invalid(error.to_string()))?;
         match self.options.data_type {
-            empty @ (DataType::Set | DataType::Queue) => {
+            empty @ (BuiltinModel::Set | BuiltinModel::Queue) => {
                 Err(invalid(format!("a {} always starts empty", empty.name())))
             }
-            DataType::Counter if value.as_integer::<i64>().is_none() => {
+            BuiltinModel::Counter if value.as_integer::<i64>().is_none() => {
                 Err(invalid("a counter holds a 64-bit integer".into()))
             }
             _ => Ok(Some(value)),
@@ -326,7 +326,7 @@ impl HistoryReader {
             interval.client = ProcessId::Name(format!("{prefix}/{}", interval.client));
         }
         if EtcdOperation::is_in(object) {
-            if self.options.data_type != DataType::KeyValue {
+            if self.options.data_type != BuiltinModel::KeyValue {
                 return Err(ParseError::EtcdModel);
             }
             self.builder

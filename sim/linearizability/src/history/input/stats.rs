@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::loaded::LoadedHistory;
 use crate::history::multi_register::{Access, accesses};
 use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
@@ -56,9 +56,9 @@ impl HistoryStats {
 }
 
 /// Returns the name of a function, and whether it is an observer.
-fn function(asked: Invocation, data_type: DataType, values: &Values) -> (&'static str, bool) {
+fn function(asked: Invocation, data_type: BuiltinModel, values: &Values) -> (&'static str, bool) {
     match asked {
-        Invocation::Cas { expected, .. } if data_type == DataType::Mutex => (
+        Invocation::Cas { expected, .. } if data_type == BuiltinModel::Mutex => (
             if expected == ABSENT {
                 "acquire"
             } else {

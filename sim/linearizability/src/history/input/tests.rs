@@ -2,7 +2,9 @@
 
 use crate::checker::budget::Budget;
 use crate::checker::check::{Verdict, check};
-use crate::history::input::{BuiltinModel, ConventionOverrides, FailedCas, Format, read, read_as};
+use crate::history::input::{
+    BuiltinModel, ConventionOverrides, FailedCas, Format, HistoryReader, ReadOptions, read,
+};
 use crate::history::recorded::{
     Invocation, LogPosition, NEVER, Outcome, RecordedHistory, RecordedOperation,
 };
@@ -17,8 +19,13 @@ fn parsed_as(
     model: BuiltinModel,
     wanted: &ConventionOverrides,
 ) -> Result<RecordedHistory, String> {
-    read_as(text.as_bytes(), Format::Auto, model, wanted)
-        .map(|input| input.history)
+    let mut reader = HistoryReader::new(ReadOptions {
+        wanted: wanted.clone(),
+        ..ReadOptions::new(model)
+    });
+    let loaded = reader.read(text.as_bytes()).and_then(|()| reader.finish());
+    loaded
+        .map(|it| it.history)
         .map_err(|error| error.to_string())
 }
 
@@ -48,7 +55,7 @@ fn sets_and_queues_begin_empty() {
         (BuiltinModel::Register, "write", true),
     ] {
         let text = format!(r#"{{"process": 1, "type": "invoke", "f": "{f}", "value": 1}}"#);
-        let input = read_as(text.as_bytes(), Format::Auto, model, &wanted);
+        let input = parsed_as(&text, model, &wanted);
         assert_eq!(input.is_ok(), taken, "{model:?}");
     }
 }

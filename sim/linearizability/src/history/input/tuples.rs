@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::data_type::DataType;
+use crate::history::data_type::BuiltinModel;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
@@ -41,7 +41,7 @@ impl TupleDetector {
     }
 
     /// Takes the next event.
-    pub fn push(&mut self, event: Event, data_type: DataType) {
+    pub fn push(&mut self, event: Event, data_type: BuiltinModel) {
         if is_bare(&event) {
             self.awaits_keys = true;
         } else if self.layout.is_none() && event.kind == Kind::Invoke {
@@ -51,7 +51,7 @@ impl TupleDetector {
     }
 
     /// Decides the layout at the end of the history, from weaker evidence.
-    pub fn finish(&mut self, data_type: DataType) {
+    pub fn finish(&mut self, data_type: BuiltinModel) {
         let suggested = if self
             .held
             .iter()
@@ -108,18 +108,18 @@ fn is_bare(event: &Event) -> bool {
 }
 
 /// The layout that an invocation proves, if any.
-fn proof(event: &Event, data_type: DataType) -> Option<Layout> {
+fn proof(event: &Event, data_type: BuiltinModel) -> Option<Layout> {
     let (None, Some(Edn::List(items))) = (&event.key, &event.value) else {
         return Some(Layout::Plain);
     };
     match (event.function, &items[..]) {
         (Function::Cas, [_, _, _]) => Some(Layout::Tuples),
         (Function::Cas, [_, Edn::List(pair)]) if pair.len() == 2 => {
-            (data_type == DataType::KeyValue).then_some(Layout::Tuples)
+            (data_type == BuiltinModel::KeyValue).then_some(Layout::Tuples)
         }
         (Function::Cas, _) | (Function::Txn, [Edn::List(_), ..]) => Some(Layout::Plain),
         (Function::Txn | Function::Append, [_, _]) => Some(Layout::Tuples),
-        (_, [_, _]) if matches!(data_type, DataType::KeyValue | DataType::Counter) => {
+        (_, [_, _]) if matches!(data_type, BuiltinModel::KeyValue | BuiltinModel::Counter) => {
             Some(Layout::Tuples)
         }
         (function, [_, Edn::Nil]) if function.has_no_argument() => Some(Layout::Tuples),
@@ -129,7 +129,7 @@ fn proof(event: &Event, data_type: DataType) -> Option<Layout> {
 }
 
 /// Whether an event is hard to explain without tuples.
-fn suggests_tuples(event: &Event, data_type: DataType) -> bool {
+fn suggests_tuples(event: &Event, data_type: BuiltinModel) -> bool {
     let Some(Edn::List(items)) = &event.value else {
         return false;
     };
@@ -138,7 +138,7 @@ fn suggests_tuples(event: &Event, data_type: DataType) -> bool {
         (Function::Cas, Kind::Invoke, [key, _]) => !matches!(key, Edn::List(_) | Edn::Nil),
         // A set of pairs would hold nothing but pairs.
         (Function::Read, Kind::Ok, [key, Edn::List(_) | Edn::Set(_)]) => {
-            data_type == DataType::Set && !matches!(key, Edn::List(_))
+            data_type == BuiltinModel::Set && !matches!(key, Edn::List(_))
         }
         (Function::Contains, Kind::Ok, [_, _]) => true,
         (function, Kind::Invoke, [_, _]) => function.has_no_argument(),
