@@ -121,8 +121,6 @@
 pub mod checker;
 mod custom;
 pub mod history;
-#[doc(hidden)]
-pub mod internal;
 
 pub use checker::budget::{Budget, Exhausted};
 pub use custom::{

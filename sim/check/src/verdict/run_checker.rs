@@ -11,7 +11,6 @@ use synod_linearizability::checker::check::{Report, Verdict, check};
 use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::online::OnlineChecker;
 use synod_linearizability::history::recorded::LogPosition;
-use synod_linearizability::internal::unproved_history;
 
 use crate::checkers::filter::CheckFilter;
 use crate::checkers::scope::CheckScope;
@@ -86,7 +85,7 @@ impl RunChecker {
             return history.check();
         }
         self.checked_operations = self.history.operations() as u64;
-        let history = unproved_history(&self.history);
+        let history = self.history.unproved_history();
         let Report {
             verdict, nature, ..
         } = check(&history, BUDGET);

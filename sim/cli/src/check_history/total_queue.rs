@@ -8,7 +8,6 @@ use synod_check::MessageCounts;
 use synod_linearizability::history::input::ReadOptions;
 use synod_linearizability::history::recorded::{Invocation, NEVER, Outcome, RecordedHistory};
 use synod_linearizability::history::values::{ABSENT, ValueId, ValueKind};
-use synod_linearizability::internal::for_total_queue;
 
 use super::answers::{self, Answer, Body};
 use super::{CheckHistoryArgs, FormatArg, text};
@@ -139,7 +138,7 @@ pub(super) fn run(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
             "`--model total-queue` checks no order, so it has no timeline for `--picture` (`--html`)",
         );
     }
-    let options = for_total_queue(options);
+    let options = options.for_total_queue();
     answers::report(&args.files, args.format, |file| {
         check(file, options.clone(), args.format)
     })

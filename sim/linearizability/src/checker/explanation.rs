@@ -367,7 +367,7 @@ mod tests {
         assert!(text.contains("contradiction: "), "{text}");
         let client =
             |of: &crate::history::recorded::RecordedOperation| format!("c{}", of.process + 1);
-        let summary = text::summary(&history, &explanation, client);
+        let summary = text::Summary::of(&history, &explanation, &client).text;
         assert_eq!(summary, "c3 saw nil, after <b> was acknowledged at #2");
         let mut answer = serde_json::Map::new();
         json::explain(&mut answer, &history, &explanation);

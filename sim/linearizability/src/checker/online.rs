@@ -335,7 +335,7 @@ impl OnlineChecker {
     }
 
     /// Returns the history of the keys that no suffix proves linearizable. The other keys may have far more data.
-    pub(crate) fn unproved_history(&self) -> RecordedHistory {
+    pub fn unproved_history(&self) -> RecordedHistory {
         let Some(checkpoint) = &self.checkpoint else {
             return self.history();
         };

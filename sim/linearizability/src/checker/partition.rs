@@ -277,12 +277,7 @@ impl<'a> Partition<'a> {
                 continue;
             }
             let step = self.steps[at];
-            if step.ret >= end
-                && matches!(
-                    step.what,
-                    RegisterOperation::Read(_) | RegisterOperation::Differs(_)
-                )
-            {
+            if step.ret >= end && step.only_reads() {
                 continue;
             }
             kept[at] = u32::try_from(prefix.steps.len())

@@ -1,7 +1,7 @@
 //! Checks one register by trying the algorithms from cheapest to most expensive.
 
 use crate::checker::DEBUG_CHECKS;
-use crate::checker::breadth_first::SearchResult;
+use crate::checker::breadth_first::{Remember, SearchResult};
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::machine::Machine;
@@ -225,12 +225,13 @@ pub(super) fn check_by_search<K: Machine>(
         spent = decided.steps;
         budget.steps = budget.steps.saturating_sub(spent);
     }
-    let found = search_portfolio(machine, &partition.steps, &partition.events, budget);
+    let Partition { steps, events, .. } = partition;
+    let found = search_portfolio(machine, steps, events, Remember::Verdict, budget);
     let answer = match found.ending {
         SearchResult::Linearizable { order } => {
             if found.part == SearchKind::Depth {
                 machine.stop_pruning();
-                let replayed = replay(machine, &partition.steps, &order);
+                let replayed = replay(machine, steps, &order);
                 assert_eq!(replayed, Ok(()), "the search returned an invalid order");
             }
             PartitionVerdict::Linearizable

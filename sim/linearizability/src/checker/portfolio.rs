@@ -40,44 +40,17 @@ const EASY_STEPS_PER_EVENT: u64 = 32;
 /// The minimum time slice, in steps.
 const MIN_SLICE_STEPS: u64 = 1 << 12;
 
-/// Runs both searches until one ends. The result has an order only if the depth-first search found
-/// a linearization.
+/// Runs both searches until one ends. Under [`Remember::Verdict`], the result has an order only if the
+/// depth-first search found a linearization.
 pub fn search_portfolio<K: Machine>(
     machine: &mut K,
     steps: &[Step],
     events: &[u32],
-    budget: Budget,
-) -> PortfolioResult {
-    dispatch_on_width(
-        machine,
-        SearchInput { steps, events },
-        Remember::Verdict,
-        budget,
-    )
-}
-
-/// Like [`search_portfolio`], but the result always has an order, at the memory cost of [`Remember::Order`].
-pub(crate) fn search_portfolio_with_order<K: Machine>(
-    machine: &mut K,
-    steps: &[Step],
-    events: &[u32],
-    budget: Budget,
-) -> PortfolioResult {
-    dispatch_on_width(
-        machine,
-        SearchInput { steps, events },
-        Remember::Order,
-        budget,
-    )
-}
-
-fn dispatch_on_width<K: Machine>(
-    machine: &mut K,
-    line: SearchInput<'_>,
     remember: Remember,
     budget: Budget,
 ) -> PortfolioResult {
-    match max_pending(line.steps, line.events) {
+    let line = SearchInput { steps, events };
+    match max_pending(steps, events) {
         0..=64 => interleave::<K, [u64; 1]>(machine, line, 64, remember, budget),
         65..=256 => {
             interleave::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, remember, budget)

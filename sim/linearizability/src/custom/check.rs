@@ -5,15 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::breadth_first::SearchResult;
+use crate::checker::breadth_first::{Remember, SearchResult};
 use crate::checker::budget::Budget;
 use crate::checker::check::{KeyIndex, Verdict, check_keys_in_rounds};
 use crate::checker::machine::{DynMachine, Machine, SpecMachine};
 use crate::checker::partition::{Partition, Step, TimedOperation, ValueRenumbering};
 use crate::checker::pipeline::{Algorithms, PartitionReport, PartitionVerdict};
-use crate::checker::portfolio::{
-    PortfolioResult, SearchKind, search_portfolio, search_portfolio_with_order,
-};
+use crate::checker::portfolio::{PortfolioResult, SearchKind, search_portfolio};
 use crate::checker::witness::replay;
 use crate::custom::history::{History, OperationId, Status};
 use crate::custom::model::Model;
@@ -177,8 +175,11 @@ fn search_key(
     budget: Budget,
 ) -> PortfolioResult {
     let Partition { steps, events, .. } = partition;
+    let search = |machine: &mut dyn Machine, remember| {
+        search_portfolio(&mut DynMachine(machine), steps, events, remember, budget)
+    };
     let mut machine = new_machine(steps);
-    let mut searched = search_portfolio(&mut DynMachine(&mut *machine), steps, events, budget);
+    let mut searched = search(&mut *machine, Remember::Verdict);
     let lacks_order = match searched.ending {
         SearchResult::Linearizable { .. } => searched.part == SearchKind::Breadth,
         SearchResult::Stuck { .. } => true,
@@ -186,8 +187,7 @@ fn search_key(
     };
     if lacks_order {
         machine = new_machine(steps);
-        let again =
-            search_portfolio_with_order(&mut DynMachine(&mut *machine), steps, events, budget);
+        let again = search(&mut *machine, Remember::Order);
         searched.steps = searched.steps.max(again.steps);
         searched.ending = match (searched.ending, again.ending) {
             (stuck @ SearchResult::Stuck { .. }, SearchResult::Exhausted(_)) => stuck,

@@ -196,18 +196,7 @@ pub fn contradiction(history: &RecordedHistory, contradiction: &Contradiction) -
     }
 }
 
-/// Summarises a violation in one line, such as `c2 saw 1, after 2 was acknowledged at #7`.
-/// `client_name` names the client of an operation.
-#[must_use]
-pub fn summary(
-    history: &RecordedHistory,
-    explanation: &Explanation,
-    client_name: impl Fn(&RecordedOperation) -> String,
-) -> String {
-    Summary::of(history, explanation, &client_name).text
-}
-
-/// The text of [`summary`], and what it refers to.
+/// A violation in one line, such as `c2 saw 1, after 2 was acknowledged at #7`, and what it refers to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Summary {
@@ -220,7 +209,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Summarises a violation as [`summary`] does.
+    /// Summarises a violation. `client_name` names the client of an operation.
     #[must_use]
     pub fn of(
         history: &RecordedHistory,

@@ -538,7 +538,7 @@ fn machines_and_zones_agree_on_larger_histories() {
         );
         assert_eq!(look_ahead, exact, "seed {seed}");
         let deep = depth_first(&mut machine(), steps, events, budget);
-        let shared = search_portfolio(&mut machine(), steps, events, budget);
+        let shared = search_portfolio(&mut machine(), steps, events, Remember::Verdict, budget);
         for ending in [&deep, &shared.ending] {
             match (ending, &look_ahead) {
                 (

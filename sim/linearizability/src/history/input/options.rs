@@ -1,7 +1,7 @@
 //! Settings for reading a history.
 
 use crate::history::data_type::BuiltinModel;
-use crate::history::input::convention::ConventionOverrides;
+use crate::history::input::convention::{ConventionOverrides, Nil};
 use crate::history::input::format::Format;
 
 /// Where the time of an event in a JSON or EDN map comes from.
@@ -44,5 +44,16 @@ impl ReadOptions {
             time_field: TimeField::Default,
             only_counts: false,
         }
+    }
+
+    /// Reads what Jepsen's `total-queue` reads. An enqueue without an invocation has the call `NEVER`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_total_queue(mut self) -> Self {
+        self.data_type = BuiltinModel::Queue;
+        self.wanted.nil = Some(Nil::Absent);
+        self.time_field = TimeField::LineOrder;
+        self.only_counts = true;
+        self
     }
 }
