@@ -11,7 +11,7 @@ use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
 use synod_reports::table::count;
 use synod_scenario::form::Repro;
-use synod_scenario::library::{FOLDER, Library, resolve_with_warnings, split_cell};
+use synod_scenario::library::{self, FOLDER, Library, split_cell};
 use synod_scenario::load::{Loaded, load_file};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
@@ -202,7 +202,7 @@ fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>>
             Err(error) => vec![Err(error)],
         };
     }
-    let mut found = resolve_with_warnings(path, sets, &names());
+    let mut found = library::resolve(path, sets, &names());
     if let Ok([first, ..]) = found.as_deref_mut() {
         let settings = Settings {
             scenarios: vec![path.to_owned()],
@@ -254,7 +254,7 @@ fn list(folder: Option<&Path>) -> u8 {
 }
 
 fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
-    match resolve_with_warnings(scenario, sets, &names()).as_deref() {
+    match library::resolve(scenario, sets, &names()).as_deref() {
         Err(error) => print_load_error(error),
         Ok([loaded]) => {
             print_warnings([loaded]);

@@ -108,7 +108,8 @@ impl Arguments {
     fn plans(&self) -> Result<Vec<Plan>> {
         let (names, mut plans) = (synod_core::known_names::names(), Vec::new());
         for argument in &self.scenarios {
-            for scenario in library::resolve(argument, &self.set, &names)? {
+            for loaded in library::resolve(argument, &self.set, &names)? {
+                let scenario = loaded.scenario;
                 if let Some(subject) = scenario
                     .subject
                     .as_deref()

@@ -74,14 +74,14 @@ fn write_token(out: &mut String, tag: char, text: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::parse_with_warnings;
+    use crate::load::parse_all;
     use crate::test_names::names;
 
     const TEXT: &str = "format = 1\ntitle = \"a\"\nwhy = \"b\"\nnetwork.loss = \"1%\"\n[workload]\n\
                         [[step]]\nat = \"1s\"\nhold = \"1s\"\nkill = \"leader\"\n";
 
     fn hash(text: &str, sets: &[String]) -> u64 {
-        parse_with_warnings("x", text, sets, &names()).unwrap()[0].content_hash
+        parse_all("x", text, sets, &names()).unwrap()[0].content_hash
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use synod_reports::aliases::SCENARIOS;
 
 use crate::aliases::existing_file;
-use crate::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
+use crate::load::{Loaded, load_all, name_of, parse_all};
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source};
@@ -156,7 +156,7 @@ impl Library {
     /// # Errors
     /// Fails if the scenario does not exist or is invalid.
     pub fn get(&self, name: &str) -> Result<Scenario, LoadError> {
-        self.all(name, &[]).map(|mut all| all.swap_remove(0))
+        Ok(self.load(name, &[])?.swap_remove(0).scenario)
     }
 
     /// Loads the scenarios of the named file, one per cell of its `[matrix]`, and applies the
@@ -165,14 +165,6 @@ impl Library {
     ///
     /// # Errors
     /// Fails if the scenario does not exist, or if it or an entry of `sets` is invalid.
-    pub fn all(&self, name: &str, sets: &[String]) -> Result<Vec<Scenario>, LoadError> {
-        self.load(name, sets).map(scenarios)
-    }
-
-    /// As [`all`](Self::all), and keeps the files and warnings.
-    ///
-    /// # Errors
-    /// See [`all`](Self::all).
     pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
         let (name, cell) = split_cell(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
@@ -184,8 +176,8 @@ impl Library {
             return Err(self.unknown(name));
         };
         let mut found = match &entry.origin {
-            Origin::File(path) => load_with_warnings(path, sets, &self.known)?,
-            Origin::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
+            Origin::File(path) => load_all(path, sets, &self.known)?,
+            Origin::Binary(text) => parse_all(&entry.name, text, sets, &self.known)?,
         };
         for Loaded { scenario, .. } in &mut found {
             scenario.name = format!("{}{}", entry.name, split_cell(&scenario.name).1);
@@ -232,19 +224,7 @@ impl Library {
 ///
 /// # Errors
 /// Fails if the argument matches nothing or a scenario is invalid.
-pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
-    resolve_with_warnings(argument, sets, names).map(scenarios)
-}
-
-/// As [`resolve`], and keeps the files and warnings.
-///
-/// # Errors
-/// See [`resolve`].
-pub fn resolve_with_warnings(
-    argument: &str,
-    sets: &[String],
-    names: &Names,
-) -> Result<Vec<Loaded>, LoadError> {
+pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Loaded>, LoadError> {
     let path = Path::new(argument);
     if path.is_dir() {
         let library = Library::open(Some(path), names)?;
@@ -264,7 +244,7 @@ pub fn resolve_with_warnings(
     for (file, cell) in [(argument, ""), (file, cell)] {
         let file = &existing_file(Path::new(file));
         if file.exists() {
-            return select_cell(load_with_warnings(file, sets, names)?, cell);
+            return select_cell(load_all(file, sets, names)?, cell);
         }
     }
     let library = Library::standard(names)?;
@@ -404,7 +384,12 @@ mod tests {
         std::fs::write(&path, text).unwrap();
         let found = |argument: &str| {
             let found = resolve(argument, &[], &names())?;
-            Ok::<_, LoadError>(found.into_iter().map(|one| one.name).collect::<Vec<_>>())
+            Ok::<_, LoadError>(
+                found
+                    .into_iter()
+                    .map(|one| one.scenario.name)
+                    .collect::<Vec<_>>(),
+            )
         };
         let both = [
             "a@b/one@two@cluster.replicas=3",
@@ -431,7 +416,9 @@ mod tests {
     fn arguments_are_files_folders_or_names() {
         let file = folder().join("safety/weather-3.toml");
         assert_eq!(
-            resolve(&file.display().to_string(), &[], &names()).unwrap()[0].name,
+            resolve(&file.display().to_string(), &[], &names()).unwrap()[0]
+                .scenario
+                .name,
             "safety/weather-3"
         );
         let inside: Vec<String> = resolve(
@@ -441,7 +428,7 @@ mod tests {
         )
         .unwrap()
         .into_iter()
-        .map(|scenario| scenario.name)
+        .map(|loaded| loaded.scenario.name)
         .collect();
         assert!(
             inside.contains(&"safety/weather-3".to_owned()),

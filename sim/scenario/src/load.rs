@@ -56,31 +56,12 @@ impl Loaded {
     }
 }
 
-/// The parts of a [`Loaded`] that each cell of a matrix yields.
-struct LoadedCell {
-    scenario: Scenario,
-    content_hash: u64,
-    clock_demands: Vec<(Range<usize>, ClockDemand)>,
-}
-
 /// Loads the scenarios of a file: one, or one per cell of its `[matrix]`. `sets` are `--set`
 /// arguments such as `network.loss=1%`.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if the file or an entry of `sets` is invalid.
-pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
-    load_with_warnings(path, sets, names).map(scenarios)
-}
-
-/// As [`load_all`], and keeps the warnings.
-///
-/// # Errors
-/// See [`load_all`].
-pub(crate) fn load_with_warnings(
-    path: &Path,
-    sets: &[String],
-    names: &Names,
-) -> Result<Vec<Loaded>, LoadError> {
+pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Loaded>, LoadError> {
     let path = &existing_file(path);
     let shown = path.display().to_string();
     let text = extends::read_text(path)
@@ -112,17 +93,7 @@ pub fn load_file(path: &Path, sets: &[String], names: &Names) -> Result<Scenario
 ///
 /// # Errors
 /// Fails if the text or an entry of `sets` is invalid.
-pub(crate) fn parse_all(
-    name: &str,
-    text: &str,
-    sets: &[String],
-    names: &Names,
-) -> Result<Vec<Scenario>, LoadError> {
-    parse_with_warnings(name, text, sets, names).map(scenarios)
-}
-
-/// As `parse_all`, and keeps the warnings.
-pub fn parse_with_warnings(
+pub fn parse_all(
     name: &str,
     text: &str,
     sets: &[String],
@@ -135,7 +106,7 @@ pub fn parse_with_warnings(
 /// Parses the scenario of `text`, or the first cell of its `[matrix]`.
 ///
 /// # Errors
-/// See `parse_all`.
+/// See [`parse_all`].
 pub fn parse(
     name: &str,
     text: &str,
@@ -145,13 +116,9 @@ pub fn parse(
     parse_all(name, text, sets, names).map(first)
 }
 
-pub(crate) fn scenarios(found: Vec<Loaded>) -> Vec<Scenario> {
-    found.into_iter().map(|loaded| loaded.scenario).collect()
-}
-
-fn first(scenarios: Vec<Scenario>) -> Scenario {
-    let mut scenarios = scenarios.into_iter();
-    scenarios.next().expect("a file has at least one scenario")
+fn first(found: Vec<Loaded>) -> Scenario {
+    let first = found.into_iter().next();
+    first.expect("a file has at least one scenario").scenario
 }
 
 /// Returns the name of the scenario in a file: `FOLDER/STEM`, or `STEM` if the folder is
@@ -230,46 +197,26 @@ fn read(
         let name = format!("{name}{}", cell.name);
         let mut warnings = Vec::new();
         let found = (problems.clone(), &mut warnings);
-        let scenario = read_cell(
-            &name,
-            document.clone(),
-            &settings,
-            names,
-            (&source, shelf),
-            found,
-        );
-        sort_by_position(&mut warnings);
-        match scenario {
-            Ok(loaded) => Ok(Loaded {
-                file: path.into(),
-                scenario: loaded.scenario,
-                content_hash: loaded.content_hash,
-                source: source.clone(),
-                clock_demands: loaded.clock_demands,
-                warnings: warnings
-                    .into_iter()
-                    .map(|warning| Warning::new(source.clone(), warning))
-                    .collect(),
-            }),
-            Err(errors) => {
-                let errors = [errors, cell.problem()].concat();
-                Err(LoadError::new(Source::clone(&source), errors).with_warnings(warnings))
-            }
-        }
+        let origin = (path, &source, shelf);
+        read_cell(&name, document.clone(), &settings, names, origin, found).map_err(|errors| {
+            sort_by_position(&mut warnings);
+            let errors = [errors, cell.problem()].concat();
+            LoadError::new(Source::clone(&source), errors).with_warnings(warnings)
+        })
     };
     cells.iter().map(read).collect()
 }
 
-/// Applies `settings` to a document and returns its scenario and content hash. `problems` are the
-/// errors found so far; warnings are appended to `warnings`.
+/// Applies `settings` to a document and returns its scenario. `problems` are the errors found so
+/// far. On an error, `warnings` has the warnings.
 fn read_cell<'i>(
     name: &str,
     mut document: Spanned<DeTable<'i>>,
     settings: &[Assignment<'i>],
     names: &Names,
-    (source, shelf): (&Source, FileSource),
+    (path, source, shelf): (&str, &Arc<Source>, FileSource),
     (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
-) -> Result<LoadedCell, Vec<Problem>> {
+) -> Result<Loaded, Vec<Problem>> {
     for setting in settings {
         problems.extend(setting.apply(document.get_mut()).err());
         problems.extend(respell(document.get_mut(), names));
@@ -301,9 +248,14 @@ fn read_cell<'i>(
             warnings.extend(crate::knobs::absent_replicas(whole.get_ref(), replicas));
             warnings.extend(crate::knobs::retired_knobs(whole.get_ref()));
         }
-        return Ok(LoadedCell {
+        sort_by_position(warnings);
+        let warning = |problem| Warning::new(source.clone(), problem);
+        return Ok(Loaded {
+            file: path.into(),
             scenario,
             content_hash,
+            warnings: warnings.drain(..).map(warning).collect(),
+            source: source.clone(),
             clock_demands,
         });
     }

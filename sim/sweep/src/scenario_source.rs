@@ -203,7 +203,7 @@ impl ScenarioSource {
             if all.len() > 1 {
                 return Err(SourceError::Matrix(path.to_owned(), all.len()));
             }
-            let scenario = all.remove(0);
+            let scenario = all.remove(0).scenario;
             if scenario.repro.is_none() {
                 return Err(SourceError::NotAReproducer(path.to_owned()));
             }

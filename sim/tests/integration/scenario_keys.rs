@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use synod_core::known_names::names;
-use synod_scenario::load::parse_with_warnings;
+use synod_scenario::load::parse_all;
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_sweep::scenario_source::warnings_of;
@@ -34,7 +34,7 @@ const MAY_BE_EMPTY: [&str; 5] = [
 /// Returns the errors and warnings of a scenario, and its first plans if it is valid.
 fn load(scenario: &Value) -> (BTreeSet<String>, Vec<Plan>) {
     let text = toml::to_string(scenario).expect("a table can be serialized");
-    match parse_with_warnings("s", &text, &[], &names()) {
+    match parse_all("s", &text, &[], &names()) {
         Err(error) => ([error.render(false)].into(), Vec::new()),
         Ok(all) => {
             let warnings = all

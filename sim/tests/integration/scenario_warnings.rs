@@ -6,7 +6,7 @@ use synod_core::run::{RunSpec, run};
 
 use synod_scenario::form::Repro;
 use synod_scenario::library::Library;
-use synod_scenario::load::{Loaded, parse_with_warnings};
+use synod_scenario::load::{Loaded, parse_all};
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::reproducer::to_toml;
 
@@ -20,7 +20,7 @@ fn load(body: &str) -> Loaded {
     ];
     let defaults = defaults.iter().filter(|(key, _)| !body.contains(key));
     let sets: Vec<String> = defaults.map(|(_, set)| (*set).to_owned()).collect();
-    let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &sets, &names());
+    let found = parse_all("x", &format!("{HEAD}{body}"), &sets, &names());
     found.unwrap_or_else(|error| panic!("{error}")).remove(0)
 }
 
@@ -111,7 +111,7 @@ fn each_rule_warns_and_its_scenario_runs_and_replays() {
             seed: 1,
             ..Repro::default()
         };
-        let pinned = parse_with_warnings("x", &to_toml(&plan, &repro), &[], &names());
+        let pinned = parse_all("x", &to_toml(&plan, &repro), &[], &names());
         let pinned = pinned.unwrap_or_else(|error| panic!("{body}: {error}"));
         let again = run(&RunSpec::new(&Synod, draw(&pinned[0].scenario, 1))).record;
         assert_eq!(again.digest, record.digest, "{body}");
@@ -166,7 +166,7 @@ fn default_heal_time_is_checked_like_a_written_one() {
         ),
     ] {
         let text = format!("{HEAD}workload.keys = 1\n{body}");
-        let found = parse_with_warnings("x", &text, &[], &names()).expect("the file is valid");
+        let found = parse_all("x", &text, &[], &names()).expect("the file is valid");
         assert!(
             found[0].warnings[0].to_string().contains(expected),
             "{body}"

@@ -12,8 +12,8 @@ const TEXT_WIDTH: usize = 88;
 /// The `title` and `why` of a shrunk reproducer describe its failure, so the
 /// scenario from which it was made is preferred if that is in the standard library.
 pub(crate) fn scenario_of(target: &str, name: &str) -> Option<Scenario> {
-    let mut selected = resolve(target, &[], &names()).ok()?.into_iter();
-    let scenario = selected.find(|scenario| {
+    let selected = resolve(target, &[], &names()).ok()?.into_iter();
+    let scenario = selected.map(|it| it.scenario).find(|scenario| {
         scenario.repro.is_some() || split_cell(&scenario.name).0 == split_cell(name).0
     })?;
     if scenario.repro.is_some() {
@@ -27,7 +27,8 @@ pub(super) fn in_library(name: &str) -> Option<Scenario> {
     let library = Library::standard(&names()).ok()?;
     // A user's file may share its name with one in a folder of the library.
     let is_same = |it: &Scenario| it.name.contains('/') == name.contains('/');
-    library.all(name, &[]).ok()?.into_iter().find(is_same)
+    let found = library.load(name, &[]).ok()?.into_iter();
+    found.map(|it| it.scenario).find(is_same)
 }
 
 /// Formats the scenario's `title` and `why` as labelled lines of the summary's header.

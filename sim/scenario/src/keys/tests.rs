@@ -10,7 +10,7 @@ use crate::client_step_form::AllowedOutcome;
 use crate::form::FileForm;
 use crate::key_types::{Key, Table, ValueKind, keywords};
 use crate::kinds::{self, FAULT_KEYS};
-use crate::load::{Loaded, parse_with_warnings};
+use crate::load::{Loaded, parse_all};
 use crate::names::NameCategory;
 use crate::partition_form::ClientShare;
 use crate::plan::draw::draw;
@@ -66,7 +66,7 @@ pub fn all_tables() -> Vec<(KeyPath, &'static Table)> {
 
 /// Loads an example, after adding the header and the workload if it omits them.
 pub fn load_example(example: &str) -> Result<Vec<Loaded>, LoadError> {
-    parse_with_warnings("safety/example", &complete(example), &[], &names())
+    parse_all("safety/example", &complete(example), &[], &names())
 }
 
 fn complete(example: &str) -> String {
@@ -329,7 +329,7 @@ fn stating_a_documented_default_does_not_change_the_plan() {
     let names = names();
     let plans = |file: &Value| -> [Plan; 3] {
         let text = toml::to_string(file).unwrap();
-        let loaded = parse_with_warnings("safety/example", &text, &[], &names);
+        let loaded = parse_all("safety/example", &text, &[], &names);
         let loaded = loaded.unwrap_or_else(|error| panic!("{error}"));
         [1, 2, 3].map(|seed| draw(&loaded[0].scenario, seed).without_lines())
     };

@@ -49,7 +49,7 @@ fn warnings(body: &str) -> String {
 }
 
 fn load_with_rendered_warnings(body: &str) -> (Vec<Loaded>, String) {
-    let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &[], &names());
+    let found = parse_all("x", &format!("{HEAD}{body}"), &[], &names());
     let found = found.unwrap_or_else(|error| panic!("{error}"));
     let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
     let rendered = warnings.map(|warning| warning.render(false)).collect();

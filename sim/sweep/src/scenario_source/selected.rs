@@ -7,7 +7,7 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::default_suite::{DefaultSuite, EXCLUDED_FOLDERS};
-use synod_scenario::library::{Library, resolve_with_warnings, split_cell};
+use synod_scenario::library::{Library, resolve, split_cell};
 use synod_scenario::load::Loaded;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw_without_random_faults;
@@ -88,7 +88,7 @@ impl SelectedScenarios {
     /// Adds the scenarios of `argument` that apply. It is an error if none does.
     fn add_argument(&mut self, argument: &str) -> Result<(), SourceError> {
         let settings = &self.settings;
-        let mut found = resolve_with_warnings(argument, &settings.set, &names())?;
+        let mut found = resolve(argument, &settings.set, &names())?;
         for loaded in &mut found {
             fit_to_subject(settings, &mut loaded.scenario);
         }

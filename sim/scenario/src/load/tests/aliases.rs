@@ -15,7 +15,7 @@ const STANDARD: &str = "[workload]\nrequest-timeout = '1s'\n[checks]\nfails = 'r
 
 fn hashes(body: &str, set: &[&str]) -> Vec<u64> {
     let set = Vec::from_iter(set.iter().map(ToString::to_string));
-    let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &set, &names());
+    let found = parse_all("x", &format!("{HEAD}{body}"), &set, &names());
     let found = found.unwrap_or_else(|error| panic!("{error}"));
     found.iter().map(|loaded| loaded.content_hash).collect()
 }
@@ -65,7 +65,10 @@ fn every_spelling_of_a_scenario_resolves_to_its_stored_name() {
             let (_, short) = name.split_once('/').unwrap();
             assert!(glossary.contains(&format!("`{short}`")), "{short}");
             for argument in [name, short, &format!("{folder}/{name}.toml")] {
-                assert_eq!(resolve(argument, &[], &names()).unwrap()[0].name, stored);
+                assert_eq!(
+                    resolve(argument, &[], &names()).unwrap()[0].scenario.name,
+                    stored
+                );
             }
         }
     }

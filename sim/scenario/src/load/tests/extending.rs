@@ -202,13 +202,13 @@ fn own_key_overrides_an_inherited_matrix_axis() {
         load_all(&folder.path().join("over.toml"), &[], &names()).expect("the scenario is valid");
     let batches: Vec<u32> = found
         .iter()
-        .map(|scenario| draw(scenario, 1).cluster.knobs.batch)
+        .map(|loaded| draw(&loaded.scenario, 1).cluster.knobs.batch)
         .collect();
     assert_eq!(batches, [7, 7]);
     assert!(
-        found[0].name.ends_with("over@cluster.replicas=3"),
+        found[0].scenario.name.ends_with("over@cluster.replicas=3"),
         "{}",
-        found[0].name
+        found[0].scenario.name
     );
 }
 

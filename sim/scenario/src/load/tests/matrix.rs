@@ -10,7 +10,8 @@ use crate::plan::draw::draw;
 fn cells(body: &str, sets: &[&str]) -> Vec<Scenario> {
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
     let text = format!("{HEAD}[workload]\n{body}");
-    parse_all("x", &text, &sets, &names()).unwrap_or_else(|error| panic!("{error}"))
+    let found = parse_all("x", &text, &sets, &names()).unwrap_or_else(|error| panic!("{error}"));
+    found.into_iter().map(|loaded| loaded.scenario).collect()
 }
 
 const TWO: &str = "[matrix]\ncluster.replicas = [3, 5]\n\"disk.sync\" = [\"1ms\", { shape = \

@@ -2,7 +2,7 @@
 
 use crate::test_names::names;
 
-use super::{HEAD, assert_contains, errors, errors_of, load_valid, parse_with_warnings, warnings};
+use super::{HEAD, assert_contains, errors, errors_of, load_valid, parse_all, warnings};
 use crate::embedded;
 use crate::load::parse;
 use crate::names::SubjectNames;
@@ -186,7 +186,7 @@ fn scenario_without_a_subject_may_use_names_of_any_engine() {
         assert!(read.is_ok(), "{read:?}");
     }
     let warning = |body: &str| {
-        let found = parse_with_warnings("x", body, &[], &names).expect("the scenario is valid");
+        let found = parse_all("x", body, &[], &names).expect("the scenario is valid");
         found[0].warnings.first().map(ToString::to_string)
     };
     let lose = |kind: &str, more: &str| {

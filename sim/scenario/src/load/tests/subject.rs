@@ -72,7 +72,7 @@ fn settings_are_drawn_per_seed_and_kept_in_reproducers() {
 fn matrix_and_set_argument_can_assign_settings() {
     let text = format!("{HEAD}[matrix]\nsubject.snapshot = [\"full\", \"delta\"]\n[workload]\n");
     let cells = parse_all("x", &text, &[], &with_guest()).unwrap_or_else(|error| panic!("{error}"));
-    let names: Vec<&str> = cells.iter().map(|cell| &cell.name[..]).collect();
+    let names: Vec<&str> = cells.iter().map(|cell| &cell.scenario.name[..]).collect();
     assert_eq!(
         names,
         ["x@subject.snapshot=full", "x@subject.snapshot=delta"]
