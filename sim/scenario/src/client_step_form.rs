@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::form::form;
+use crate::plan::ExpectedOutcome;
 use crate::units::Diagnostic;
 use crate::value::Keyword;
 
@@ -33,37 +34,20 @@ form!(
     }
 );
 
-/// An allowed outcome of an invoked operation.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum AllowedOutcome {
-    /// `"ok"`: the operation succeeded.
-    Ok,
-    /// `"absent"`: a `get` found no value.
-    Absent,
-    /// `{ value = ".." }`: a `get` returned this value.
-    Value(String),
-    /// `"timeout"`: the client gave up, so the outcome is unknown.
-    Timeout,
-    /// `"refused"`: the operation definitely failed.
-    Refused,
-    /// `"mismatch"`: a `cas` found a value other than the expected one.
-    Mismatch,
-}
-
-impl Keyword for AllowedOutcome {
+impl Keyword for ExpectedOutcome {
     const WHAT: &'static str = "an outcome";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("ok", Self::Ok),
         ("timeout", Self::Timeout),
         ("refused", Self::Refused),
         ("mismatch", Self::Mismatch),
-        ("absent", Self::Absent),
+        ("absent", Self::Value(None)),
     ];
 }
 
 /// The allowed outcomes of an operation. An empty list allows any.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct AllowedOutcomes(pub Vec<AllowedOutcome>);
+pub struct AllowedOutcomes(pub Vec<ExpectedOutcome>);
 
 impl<'de> Deserialize<'de> for AllowedOutcomes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -80,7 +64,7 @@ impl<'de> Deserialize<'de> for AllowedOutcomes {
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<AllowedOutcomes, E> {
-                match AllowedOutcome::named(text) {
+                match ExpectedOutcome::named(text) {
                     Ok(ending) => Ok(AllowedOutcomes(vec![ending])),
                     Err(_) => Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
                 }
@@ -98,7 +82,8 @@ impl<'de> Deserialize<'de> for AllowedOutcomes {
                 let first: Option<(String, String)> = map.next_entry()?;
                 match (first, map.next_key::<String>()?) {
                     (Some((key, value)), None) if key == "value" => {
-                        Ok(AllowedOutcomes(vec![AllowedOutcome::Value(value)]))
+                        let value = Some(value.as_bytes().into());
+                        Ok(AllowedOutcomes(vec![ExpectedOutcome::Value(value)]))
                     }
                     _ => Err(A::Error::custom(Diagnostic::new(
                         "invalid outcome",

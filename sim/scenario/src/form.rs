@@ -24,7 +24,7 @@ pub use crate::settings::disk::DiskForm;
 pub use crate::settings::engine::EngineForm;
 pub use crate::settings::network::NetworkForm;
 pub use crate::settings::phases::{EndForm, HealForm};
-pub use crate::settings::workload::{MixForm, WorkloadForm};
+pub use crate::settings::workload::WorkloadForm;
 use crate::step_form::{NemesisFaultForm, StepForm, read_list, take_faults_in};
 use crate::subject_form::SubjectForm;
 use crate::units::Time;

@@ -6,7 +6,6 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
-use crate::client_step_form::AllowedOutcome;
 use crate::conditions::RandomCondition;
 use crate::constants::DEFAULT_REPLICAS;
 pub use crate::expectations::Condition;
@@ -19,8 +18,8 @@ use crate::form::{
 use crate::kinds::Trait;
 use crate::knobs::KnobsForm;
 use crate::layers::Layer;
+use crate::plan::{ExpectedOutcome, HealScope};
 use crate::select::ReplicaSelection;
-use crate::step_form::HealScopeForm;
 use crate::subject_form::SubjectSettings;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
@@ -201,7 +200,7 @@ pub enum Verb {
     /// Injects a fault.
     Fault(FaultTemplate),
     /// Ends faults.
-    Heal(HealScopeForm),
+    Heal(HealScope),
     /// Starts replicas that are down or halted.
     Restart(ReplicaSelection),
     /// Resumes paused replicas.
@@ -233,7 +232,7 @@ pub struct Invoke {
     /// The operation.
     pub call: synod_linearizability::history::operation::Call,
     /// The allowed outcomes; empty for any outcome.
-    pub expect: Vec<AllowedOutcome>,
+    pub expect: Vec<ExpectedOutcome>,
     /// Whether the script continues without waiting for the outcome.
     pub background: bool,
     /// The keys that address one replica. With `None`, the client looks for the leader.

@@ -61,7 +61,7 @@ form!(
         /// The replica.
         replica: EndpointName,
         /// The operation type: `read`, `write`, `sync` or `sync-names`.
-        op: OperationWord,
+        op: DiskOpKind,
         /// The position among the matching operations, from 1.
         nth: Option<u32>,
     }
@@ -88,16 +88,11 @@ impl TryFrom<String> for EndpointName {
     }
 }
 
-/// The name of a disk operation type.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(try_from = "String")]
-pub struct OperationWord(DiskOpKind);
-
-impl TryFrom<String> for OperationWord {
+impl TryFrom<String> for DiskOpKind {
     type Error = Diagnostic;
 
     fn try_from(text: String) -> Result<Self, Diagnostic> {
-        DiskOpKind::named(&text).map(Self)
+        Self::named(&text)
     }
 }
 
@@ -179,7 +174,7 @@ pub fn validate_override(form: &Spanned<OverrideForm>, largest: u8) -> Result<Ov
             };
             let name = DiskOpSelector {
                 node,
-                operation: disk.op.0,
+                operation: disk.op,
                 nth: nth_or_first(disk.nth, &place)?,
             };
             Ok(Override::Disk(name, form.disk_override()?))

@@ -350,11 +350,11 @@ impl Verb {
 /// The class of faults that a `heal` step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HealScope {
-    /// Every fault. Processes that are down restart.
+    /// Every fault. Processes that are down restart, and paused ones resume.
     All,
     /// Partitions, link faults and message faults.
     Network,
-    /// Disk faults.
+    /// Disk faults. Corruption that has already happened remains.
     Disk,
 }
 

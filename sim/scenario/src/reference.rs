@@ -5,13 +5,13 @@ mod tests;
 
 use synod_reports::aliases::KEYS;
 
-use crate::client_step_form::AllowedOutcome;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE, STEP};
 use crate::kinds::FAULT_KEYS;
 use crate::names::{NameCategory, Names};
 use crate::partition_form::ClientShare;
+use crate::plan::ExpectedOutcome;
 use crate::select::PARTITION_ROLES;
 use crate::units::{Count, Size, Time, Unit};
 
@@ -280,7 +280,7 @@ fn value_type(key: &Key, parent: &str) -> String {
             "`\"majority\"`, `\"all\"`, an integer, or a list of replica names".to_owned()
         }
         ValueKind::Endings => {
-            let words = quoted(keywords!(AllowedOutcome));
+            let words = quoted(keywords!(ExpectedOutcome));
             format!("{words}, `{{ value = \"..\" }}`, or a list")
         }
         ValueKind::Groups => {

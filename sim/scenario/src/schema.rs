@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_reports::aliases::KEYS;
 
-use crate::client_step_form::AllowedOutcome;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE};
@@ -15,6 +14,7 @@ use crate::kinds::FAULT_KEYS;
 use crate::message_kinds::ANY;
 use crate::names::{NameCategory, Names};
 use crate::partition_form::ClientShare;
+use crate::plan::ExpectedOutcome;
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::units::Time;
 
@@ -220,7 +220,7 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
         }
         ValueKind::Endings => {
             let single = json!({ "anyOf": [
-                { "enum": keywords!(AllowedOutcome) },
+                { "enum": keywords!(ExpectedOutcome) },
                 {
                     "type": "object",
                     "additionalProperties": false,

@@ -11,6 +11,7 @@ use crate::expectations::ExpectForm;
 use crate::fault_template::{FaultTemplate, Toml};
 use crate::form::{Maybe, form};
 use crate::kinds;
+use crate::plan::HealScope;
 use crate::problem::Problem;
 use crate::select::ReplicaSelection;
 use crate::units::Time;
@@ -32,7 +33,7 @@ form!(
         line: Option<u32>,
         expect: Maybe<ExpectForm>,
         invoke: Maybe<InvokeForm>,
-        heal: Maybe<HealScopeForm>,
+        heal: Maybe<HealScope>,
         restart: Maybe<ReplicaSelection>,
         resume: Maybe<ReplicaSelection>,
         sleep: Maybe<Ranged<Time>>,
@@ -134,18 +135,7 @@ pub(crate) fn take_faults_in(
     Ok(faults)
 }
 
-/// The faults that a `heal` step ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HealScopeForm {
-    /// Every fault. Crashed replicas restart and paused replicas resume.
-    All,
-    /// Partitions, link faults and message faults.
-    Network,
-    /// Disk faults. Corruption that has already happened remains.
-    Disk,
-}
-
-impl Keyword for HealScopeForm {
+impl Keyword for HealScope {
     const WHAT: &'static str = "a category of faults";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("all", Self::All),
@@ -154,7 +144,7 @@ impl Keyword for HealScopeForm {
     ];
 }
 
-impl<'de> Deserialize<'de> for HealScopeForm {
+impl<'de> Deserialize<'de> for HealScope {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::named(&String::deserialize(deserializer)?).map_err(D::Error::custom)
     }

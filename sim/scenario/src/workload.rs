@@ -3,6 +3,7 @@
 use toml::Spanned;
 
 use crate::form::{FileForm, WorkloadForm};
+use crate::plan::OperationMix;
 use crate::problem::Problem;
 use crate::units::Count;
 use crate::value::Ranged;
@@ -38,25 +39,15 @@ pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
             format!("the workload has c1 to c{least}"),
         ));
     }
-    if let Some(mix) = &workload.mix {
-        let entries = mix.get_ref();
-        if [
-            entries.get,
-            entries.put,
-            entries.append,
-            entries.cas,
-            entries.delete,
-        ]
-        .iter()
-        .all(|weight| *weight == 0)
-        {
-            problems.push(Problem::at(
-                mix.span(),
-                "`mix` has no operations",
-                "every weight is 0",
-                "write mix = { get = 4, put = 3, append = 2, cas = 1 }",
-            ));
-        }
+    if let Some(mix) = &workload.mix
+        && *mix.get_ref() == OperationMix::default()
+    {
+        problems.push(Problem::at(
+            mix.span(),
+            "`mix` has no operations",
+            "every weight is 0",
+            "write mix = { get = 4, put = 3, append = 2, cas = 1 }",
+        ));
     }
     if let (Some(rate), Some(_)) = (&workload.rate, &workload.think) {
         problems.push(Problem::at(

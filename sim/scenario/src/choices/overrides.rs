@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use serde::Deserialize;
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::Span;
 
@@ -76,7 +77,8 @@ impl MessageOverride {
 }
 
 /// A kind of disk operation that an override can target.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
+#[serde(try_from = "String")]
 pub enum DiskOpKind {
     /// A read, or a query of a file's length.
     Read,

@@ -6,7 +6,7 @@ use crate::client_steps::OPERATIONS;
 use crate::fault::FaultBudget;
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::kinds::{FAULT_KEYS, added_keys};
-use crate::step_form::HealScopeForm;
+use crate::plan::HealScope;
 
 /// A `[[step]]` entry.
 pub static STEP: Table = Table::new("a key of `[[step]]`", concat_keys![STEP_KEYS, FAULT_KEYS]);
@@ -79,7 +79,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// after = "1s"
     /// heal = "network"
     /// ```
-    "heal": ValueKind::Word(keywords!(HealScopeForm)), action(&["repair", "mend", "reconnect"]);
+    "heal": ValueKind::Word(keywords!(HealScope)), action(&["repair", "mend", "reconnect"]);
 
     /// Starts the selected replicas that are down or have halted.
     ///

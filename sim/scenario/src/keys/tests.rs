@@ -6,13 +6,13 @@ use toml::Value;
 use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
-use crate::client_step_form::AllowedOutcome;
 use crate::form::FileForm;
 use crate::key_types::{Key, Table, ValueKind, keywords};
 use crate::kinds::{self, FAULT_KEYS};
 use crate::load::{Loaded, parse_all};
 use crate::names::NameCategory;
 use crate::partition_form::ClientShare;
+use crate::plan::ExpectedOutcome;
 use crate::plan::draw::draw;
 use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
@@ -136,7 +136,7 @@ fn samples(key: &Key) -> Vec<String> {
         ValueKind::Clients => literal(&[r#"["c1"]"#]),
         ValueKind::Parted => quoted(keywords!(ClientShare)),
         ValueKind::Core => literal(&[r#""majority""#, r#""all""#, "2", r#"["r1"]"#]),
-        ValueKind::Endings => quoted(keywords!(AllowedOutcome)),
+        ValueKind::Endings => quoted(keywords!(ExpectedOutcome)),
         ValueKind::Groups => vec![format!(r#"[["r1", "c1"], {PARTITION_ROLES:?}]"#)],
         ValueKind::Strings | ValueKind::UnsyncedParts => literal(&[r#"["log-1#7+"]"#]),
         ValueKind::Options | ValueKind::Matrix | ValueKind::Table(_) | ValueKind::Tables(_) => {
@@ -258,7 +258,7 @@ fn descriptions_are_sentences_and_explain_every_keyword() {
             );
             let words = match key.kind {
                 ValueKind::Word(words) | ValueKind::Words(words) => words,
-                ValueKind::Endings => keywords!(AllowedOutcome),
+                ValueKind::Endings => keywords!(ExpectedOutcome),
                 _ => &[],
             };
             let values = description.values.iter();

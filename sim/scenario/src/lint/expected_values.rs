@@ -2,8 +2,9 @@
 
 use toml::Spanned;
 
-use crate::client_step_form::{AllowedOutcome, InvokeForm};
+use crate::client_step_form::InvokeForm;
 use crate::form::FileForm;
+use crate::plan::ExpectedOutcome;
 use crate::problem::Problem;
 
 /// The random workload writes the keys that have one of these prefixes and a number.
@@ -27,14 +28,18 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
             .0
             .iter()
             .filter_map(move |outcome| match outcome {
-                AllowedOutcome::Value(value) => Some((invoke.span(), form.key.as_ref()?, value)),
+                ExpectedOutcome::Value(Some(value)) => Some((
+                    invoke.span(),
+                    form.key.as_ref()?,
+                    str::from_utf8(value).ok()?,
+                )),
                 _ => None,
             })
     });
     let of_conditions = steps().filter_map(|step| {
         let expect = step.expect.as_ref()?;
         let form = expect.get_ref().value.as_ref()?;
-        Some((expect.span(), &form.key, form.is.as_ref()?))
+        Some((expect.span(), &form.key, form.is.as_deref()?))
     });
     for (place, key, value) in of_reads.chain(of_conditions) {
         if !is_of_workload(key) && !invokes.iter().any(|it| may_write(it.get_ref(), key, value)) {

@@ -5,8 +5,9 @@ use toml::Spanned;
 use crate::fault_template::FaultTemplate;
 use crate::form::{FileForm, Maybe};
 use crate::kinds::Trait;
+use crate::plan::HealScope;
 use crate::problem::Problem;
-use crate::step_form::{HealScopeForm, StepForm};
+use crate::step_form::StepForm;
 use crate::units::Time;
 use crate::value::Ranged;
 
@@ -67,7 +68,7 @@ fn lasts_until_heal(start: i64, end: Option<i64>, steps: &[Spanned<StepForm>], h
         let ends_it = step
             .heal
             .as_ref()
-            .is_some_and(|it| *it.get_ref() == HealScopeForm::All);
+            .is_some_and(|it| *it.get_ref() == HealScope::All);
         let waits = step.expect.is_some() || step.invoke.is_some();
         if ends_it || waits && end.is_some() {
             return false;

@@ -3,22 +3,17 @@
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
-use synod_linearizability::history::operation::Text;
 
 use crate::adaptive;
-use crate::client_step_form::AllowedOutcome;
 use crate::form::Maybe;
 use crate::model::{Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
 use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
 use crate::plan::rng::{PlanKey, PlanRng};
-use crate::plan::{
-    ExpectedOutcome, Heal, HealScope, Plan, Route, Step, TimedFault, Verb, When, timeline,
-};
+use crate::plan::{Heal, Plan, Route, Step, TimedFault, Verb, When, timeline};
 use crate::settings::engine::engine_settings;
 use crate::settings::{checks, clock, cluster, draw_or, phases, workload};
-use crate::step_form::HealScopeForm;
 use crate::value::Choice;
 
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
@@ -199,21 +194,16 @@ fn steps(
                     hold,
                 }
             }
-            ScenarioVerb::Heal(scope) => Verb::Heal(match scope {
-                HealScopeForm::All => HealScope::All,
-                HealScopeForm::Network => HealScope::Network,
-                HealScopeForm::Disk => HealScope::Disk,
-            }),
+            ScenarioVerb::Heal(scope) => Verb::Heal(*scope),
             ScenarioVerb::Restart(select) => Verb::Restart(targets.resolve_fixed(select)),
             ScenarioVerb::Resume(select) => Verb::Resume(targets.resolve_fixed(select)),
             ScenarioVerb::Invoke(invoke) => {
-                let expect = invoke.expect.iter().map(expected).collect();
                 let route = invoke.route.as_ref();
                 let route = route.and_then(|route| targets.draw_fault(route, &mut die));
                 Verb::Invoke {
                     client: invoke.client,
                     call: invoke.call.clone(),
-                    expect,
+                    expect: invoke.expect.clone(),
                     background: invoke.background,
                     route: route.map(|fault| Route {
                         number,
@@ -245,20 +235,5 @@ fn steps(
             verb,
             line: step.line,
         });
-    }
-}
-
-fn text(text: &str) -> Text {
-    Text::from(text.as_bytes())
-}
-
-fn expected(ending: &AllowedOutcome) -> ExpectedOutcome {
-    match ending {
-        AllowedOutcome::Ok => ExpectedOutcome::Ok,
-        AllowedOutcome::Absent => ExpectedOutcome::Value(None),
-        AllowedOutcome::Value(value) => ExpectedOutcome::Value(Some(text(value))),
-        AllowedOutcome::Timeout => ExpectedOutcome::Timeout,
-        AllowedOutcome::Refused => ExpectedOutcome::Refused,
-        AllowedOutcome::Mismatch => ExpectedOutcome::Mismatch,
     }
 }

@@ -3,10 +3,10 @@
 use synod_adapter::ids::FaultNumber;
 use synod_reports::FaultEntry;
 
-use crate::client_step_form::AllowedOutcome;
 use crate::fault::ReleaseEvent;
 use crate::fault_template::FaultTemplate;
 use crate::model::{Scenario, Verb};
+use crate::plan::ExpectedOutcome;
 use crate::value::Keyword;
 
 /// The key under which a run counts the effects of one part of its plan.
@@ -50,7 +50,7 @@ pub(super) fn draws(scenario: &Scenario, nemesis: &[(FaultNumber, usize)]) -> Ve
             Verb::Restart(_) => "restart",
             Verb::Resume(_) => "resume",
             Verb::Invoke(invoke) => {
-                if invoke.expect.is_empty() || invoke.expect.contains(&AllowedOutcome::Timeout) {
+                if invoke.expect.is_empty() || invoke.expect.contains(&ExpectedOutcome::Timeout) {
                     let (key, entry) = (EffectKey::Invoke(invokes), entry("invoke"));
                     draws.push(EntryDraw { key, entry });
                 }

@@ -9,7 +9,7 @@ use crate::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side};
 use crate::fault_spec::{FaultSpec, Value};
 use crate::key_types::ValueKind;
 use crate::plan::reproducer_values::{join, message_kinds, nodes, quoted, span, text, time, word};
-use crate::plan::{ExpectedOutcome, HealScope, Step, Verb, When};
+use crate::plan::{ExpectedOutcome, Step, Verb, When};
 
 pub(super) fn write_step(out: &mut String, step: &Step) -> std::fmt::Result {
     let hold = match &step.verb {
@@ -37,9 +37,7 @@ pub(super) fn write_step(out: &mut String, step: &Step) -> std::fmt::Result {
     }
     match &step.verb {
         Verb::Inject { fault, .. } => writeln!(out, "{}", format_fault(fault)),
-        Verb::Heal(HealScope::All) => writeln!(out, "heal = \"all\""),
-        Verb::Heal(HealScope::Network) => writeln!(out, "heal = \"network\""),
-        Verb::Heal(HealScope::Disk) => writeln!(out, "heal = \"disk\""),
+        Verb::Heal(scope) => writeln!(out, "heal = {}", word(*scope)),
         Verb::Restart(who) => writeln!(out, "restart = {}", format_selector(who)),
         Verb::Resume(who) => writeln!(out, "resume = {}", format_selector(who)),
         Verb::Invoke {
@@ -221,11 +219,7 @@ fn format_crash_boundary(boundary: &CrashTiming) -> String {
 
 fn format_expected_outcome(expected: &ExpectedOutcome) -> String {
     match expected {
-        ExpectedOutcome::Ok => "\"ok\"".into(),
-        ExpectedOutcome::Value(None) => "\"absent\"".into(),
         ExpectedOutcome::Value(Some(value)) => format!("{{ value = {} }}", text(value)),
-        ExpectedOutcome::Timeout => "\"timeout\"".into(),
-        ExpectedOutcome::Refused => "\"refused\"".into(),
-        ExpectedOutcome::Mismatch => "\"mismatch\"".into(),
+        other => word(other.clone()),
     }
 }

@@ -134,7 +134,7 @@ section! {
         /// The relative weights of the operation types. At least one must be above 0.
         ///
         /// Default: `{ get = 4, put = 3, append = 2, cas = 1 }`
-        "mix" mix: MixForm = ValueKind::Table(&MIX);
+        "mix" mix: OperationMix = ValueKind::Table(&MIX);
 
         /// The relative weights of the ways in which the workload performs a get.
         ///
@@ -275,8 +275,9 @@ fn with_mix(out: &mut String, it: &Printed<'_, Workload, u32>) -> fmt::Result {
     reads::write_workload(out, &workload.reads)
 }
 
-/// Relative weights of the operations.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+/// Relative weights of the operations. One that `workload.mix` omits has weight 0.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
 pub struct OperationMix {
     /// The weight of gets.
     pub get: u32,
@@ -290,33 +291,17 @@ pub struct OperationMix {
     pub delete: u32,
 }
 
-/// The table of `workload.mix`. An omitted operation has weight 0.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct MixForm {
-    /// The weight of reads.
-    pub get: u16,
-    /// The weight of writes.
-    pub put: u16,
-    /// The weight of appends.
-    pub append: u16,
-    /// The weight of compare-and-set operations.
-    pub cas: u16,
-    /// The weight of deletes.
-    pub delete: u16,
-}
-
 /// Returns the weights of the operations. Swarm testing omits each kind with probability 1/4,
 /// unless that would leave only reads or only writes.
-fn mix(form: Option<MixForm>, dice: &mut PlanRng) -> OperationMix {
-    let form = form.unwrap_or(MixForm {
+fn mix(form: Option<OperationMix>, dice: &mut PlanRng) -> OperationMix {
+    let form = form.unwrap_or(OperationMix {
         get: 4,
         put: 3,
         append: 2,
         cas: 1,
         delete: 0,
     });
-    let all = [form.get, form.put, form.append, form.cas, form.delete].map(u32::from);
+    let all = [form.get, form.put, form.append, form.cas, form.delete];
     let mut kept = all;
     for (kind, weight) in kept.iter_mut().enumerate() {
         if dice.omits(PlanKey::SwarmMix, kind, 1) {
