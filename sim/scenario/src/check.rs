@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use synod_adapter::ids::{FaultNumber, Node};
 use toml::Spanned;
 
-use crate::constants::DEFAULT_REPLICAS;
 use crate::form::{Core, FileForm, Maybe};
 use crate::kinds::Trait;
 use crate::model::{Condition, Scenario, Verb, is_unlimited};
@@ -59,13 +58,7 @@ pub(crate) fn checked(
     extent: Extent,
 ) -> (Scenario, Vec<Problem>) {
     let mut problems = Vec::new();
-    let replicas = file
-        .cluster
-        .replicas
-        .as_ref()
-        .map_or(Ranged::fixed(DEFAULT_REPLICAS), |replicas| {
-            replicas.get_ref().clone()
-        });
+    let replicas = file.cluster.sizes();
     check_title_and_why(&file, &mut problems);
     check_intervals(&file, &mut problems);
     check_length(&file, &mut problems);

@@ -139,7 +139,7 @@ pub(crate) fn draw(
     };
     for RandomCondition { chance, faults } in &scenario.conditions {
         if let Some((above, mut dice)) = begin(chance, timed) {
-            timed.extend(timeline::draw(faults, targets, heal, above, &mut dice));
+            timed.extend(timeline::draw(faults, targets, heal, above, &mut dice).0);
         }
     }
     let mut end = heal;

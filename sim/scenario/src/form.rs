@@ -186,6 +186,7 @@ impl<'de> Deserialize<'de> for Core {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use crate::select::ReplicaSelection;
         use crate::units::Diagnostic;
+        use serde::de::value::SeqAccessDeserializer;
         use serde::de::{Error, SeqAccess, Visitor};
 
         struct Reader;
@@ -219,11 +220,8 @@ impl<'de> Deserialize<'de> for Core {
                     .map_err(|_| E::custom(unknown(&value.to_string())))
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Core, A::Error> {
-                let mut names: Vec<String> = Vec::new();
-                while let Some(name) = seq.next_element()? {
-                    names.push(name);
-                }
+            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<Core, A::Error> {
+                let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(seq))?;
                 match ReplicaSelection::names(&names).map_err(A::Error::custom)? {
                     ReplicaSelection::Nodes(nodes) => Ok(Core::Nodes(nodes)),
                     _ => Err(A::Error::custom(unknown("this list"))),

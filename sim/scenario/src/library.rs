@@ -8,7 +8,7 @@ use crate::aliases::existing_file;
 use crate::load::{Loaded, load_all, name_of, parse_all};
 use crate::model::Scenario;
 use crate::names::Names;
-use crate::problem::{LoadError, Problem, Source};
+use crate::problem::LoadError;
 use crate::value::{did_you_mean, nearest};
 use crate::{embedded, matrix};
 
@@ -209,13 +209,8 @@ impl Library {
             1 => format!("{hint}`synod scenario list` shows the only scenario"),
             count => format!("{hint}`synod scenario list` shows all {count} scenarios"),
         };
-        LoadError::new(
-            Source::new(name, ""),
-            vec![Problem::whole_file(
-                format!("there is no scenario or file named `{name}`"),
-                help,
-            )],
-        )
+        let title = format!("there is no scenario or file named `{name}`");
+        LoadError::unreadable(name, title, help)
     }
 }
 
@@ -283,10 +278,7 @@ fn select_cell(mut found: Vec<Loaded>, cell: &str) -> Result<Vec<Loaded>, LoadEr
     if found.is_empty() {
         let title = format!("the matrix has no cell `{cell}`");
         let help = format!("available: {}", known.join(", "));
-        return Err(LoadError::new(
-            Source::new(split_cell(&known[0]).0, ""),
-            vec![Problem::whole_file(title, help)],
-        ));
+        return Err(LoadError::unreadable(split_cell(&known[0]).0, title, help));
     }
     Ok(found)
 }

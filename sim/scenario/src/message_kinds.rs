@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use serde::de::value::MapAccessDeserializer;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::units::Diagnostic;
@@ -68,11 +68,8 @@ impl<'de> Deserialize<'de> for MessageKinds {
                 Ok(MessageKinds(vec![named.into_iter().collect()]))
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<MessageKinds, A::Error> {
-                let mut names: Vec<String> = Vec::new();
-                while let Some(name) = seq.next_element()? {
-                    names.push(name);
-                }
+            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<MessageKinds, A::Error> {
+                let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(seq))?;
                 if names.is_empty() {
                     let help = "name a message kind, or write \"any\"";
                     return Err(A::Error::custom(Diagnostic::new(

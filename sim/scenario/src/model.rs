@@ -7,7 +7,6 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
 use crate::conditions::RandomCondition;
-use crate::constants::DEFAULT_REPLICAS;
 pub use crate::expectations::Condition;
 use crate::fault::FaultBudget;
 pub use crate::fault_template::FaultTemplate;
@@ -105,12 +104,7 @@ impl Scenario {
 
     /// Returns the possible cluster sizes.
     pub fn replicas(&self) -> Ranged<Count> {
-        self.cluster
-            .replicas
-            .as_ref()
-            .map_or(Ranged::fixed(DEFAULT_REPLICAS), |replicas| {
-                replicas.get_ref().clone()
-            })
+        self.cluster.sizes()
     }
 
     /// Returns the fault number that separates steps (below) from nemesis faults (above). It is a

@@ -300,17 +300,14 @@ impl LoadError {
         Self { warnings, ..self }
     }
 
-    /// Creates an error for a file that cannot be read.
+    /// Creates an error for a scenario that cannot be found or read.
     pub fn unreadable(
         path: impl Into<String>,
         title: impl Into<String>,
         help: impl Into<String>,
     ) -> Self {
-        Self {
-            source: Box::new(Source::new(path, "")),
-            problems: vec![Problem::whole_file(title, help)],
-            warnings: Vec::new(),
-        }
+        let problem = Problem::whole_file(title, help);
+        Self::new(Source::new(path, ""), vec![problem])
     }
 
     /// Returns the errors, without the warnings.

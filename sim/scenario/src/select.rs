@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use serde::de::value::MapAccessDeserializer;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use synod_adapter::ids::{Client, Node, REPLICAS_MAX};
 
@@ -221,14 +221,8 @@ impl<'de> Deserialize<'de> for ReplicaSelection {
                 ReplicaSelection::parse(&value.to_string()).map_err(E::custom)
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(
-                self,
-                mut seq: A,
-            ) -> Result<ReplicaSelection, A::Error> {
-                let mut names: Vec<String> = Vec::new();
-                while let Some(name) = seq.next_element()? {
-                    names.push(name);
-                }
+            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<ReplicaSelection, A::Error> {
+                let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(seq))?;
                 ReplicaSelection::names(&names).map_err(A::Error::custom)
             }
 

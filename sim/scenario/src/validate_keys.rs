@@ -482,7 +482,6 @@ impl KeyValidator<'_> {
 
     /// Validates an entry of `crash-points.keep`, which names an unsynced part of a file.
     fn check_unsynced_part(&mut self, value: &Spanned<DeValue<'_>>) {
-        let before = self.problems.len();
         self.check_parses_as::<String>(value);
         let Some(text) = value.get_ref().as_str() else {
             return;
@@ -492,11 +491,10 @@ impl KeyValidator<'_> {
                 let (title, help) = help.split_once(": ").unwrap_or((&help, ""));
                 self.report(value.span(), title, "invalid entry", help);
             }
-            Ok(loose) if self.problems.len() == before => {
+            Ok(loose) => {
                 let unknown = self.unknown_file_prefix(loose.file.as_str(), value.span());
                 self.problems.extend(unknown);
             }
-            Ok(_) => {}
         }
     }
 

@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use toml::Spanned;
 
-use crate::constants::DEFAULT_REPLICAS;
 use crate::fault::DiskTriggerOp;
 use crate::fault_template::FaultTemplate;
 use crate::form::{FileForm, Maybe};
@@ -55,7 +54,7 @@ pub(super) fn written<'a>(file: &'a FileForm) -> Vec<WrittenFault<'a>> {
 }
 
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
-    let replicas = file.cluster.replicas.as_ref().map(Spanned::get_ref);
+    let replicas = file.cluster.sizes();
     let workload = file.workload.as_ref().map(Spanned::get_ref);
     let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
     let faults = written(file);
@@ -67,8 +66,8 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     for written in faults {
         let mut lint = FaultLint {
             source,
-            smallest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::min),
-            largest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::max),
+            smallest_cluster: replicas.min(),
+            largest_cluster: replicas.max(),
             fewest_clients: workload.map_or(0, |it| workload::clients(it).min()),
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
             has_fixed_members,

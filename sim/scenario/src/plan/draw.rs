@@ -69,7 +69,7 @@ fn draw_with_nemesis_entries(
     let random = nemesis
         .filter(|_| faults == RandomFaults::Drawn)
         .map(|nemesis| {
-            timeline::draw_with_entries(
+            timeline::draw(
                 nemesis,
                 &targets,
                 heal.at,

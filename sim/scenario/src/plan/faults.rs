@@ -72,25 +72,16 @@ impl Targets<'_> {
     /// Resolves a selector to a list of replicas, or to a role.
     fn resolve(&self, select: &ReplicaSelection, die: &mut PlanStream<'_>) -> ReplicaTarget {
         match select {
-            ReplicaSelection::Triggered => ReplicaTarget::Triggered,
             ReplicaSelection::All => ReplicaTarget::Nodes(self.all.to_vec()),
             ReplicaSelection::Any => ReplicaTarget::Nodes(die.sample(self.all, 1)),
-            ReplicaSelection::Leader => ReplicaTarget::Leader,
-            ReplicaSelection::Others => ReplicaTarget::Others,
-            ReplicaSelection::Follower => ReplicaTarget::Follower,
             ReplicaSelection::Minority => {
                 ReplicaTarget::Nodes(die.sample(self.all, self.all.len().saturating_sub(1) / 2))
             }
             ReplicaSelection::Majority => {
                 ReplicaTarget::Nodes(die.sample(self.all, self.all.len() / 2 + 1))
             }
-            ReplicaSelection::Core => ReplicaTarget::Nodes(self.core.to_vec()),
             ReplicaSelection::Acknowledgers => ReplicaTarget::Acknowledgers(self.all.to_vec()),
             ReplicaSelection::Laggards => ReplicaTarget::Laggards(self.all.to_vec()),
-            ReplicaSelection::LastHolder => ReplicaTarget::LastHolder,
-            ReplicaSelection::Voters => ReplicaTarget::Voters,
-            ReplicaSelection::Learners => ReplicaTarget::Learners,
-            ReplicaSelection::Spares => ReplicaTarget::Spares,
             ReplicaSelection::Count(count) => {
                 // The range is capped before the draw, so that every possible count is as likely.
                 let most = i64::try_from(self.all.len()).unwrap_or(i64::MAX);
@@ -98,11 +89,11 @@ impl Targets<'_> {
                 let count = usize::try_from(count).unwrap_or(1);
                 ReplicaTarget::Nodes(die.sample(self.all, count))
             }
-            ReplicaSelection::Nodes(nodes) => ReplicaTarget::Nodes(nodes.clone()),
             ReplicaSelection::Pick(options) => {
                 let index = die.index(options.len());
                 self.resolve(&options[index], die)
             }
+            _ => self.resolve_fixed(select),
         }
     }
 
@@ -122,14 +113,11 @@ impl Targets<'_> {
         if self.victims.len() == self.all.len() {
             return Some(self.resolve(select, die));
         }
-        match (Targets {
+        let among_victims = Targets {
             all: self.victims,
-            victims: self.victims,
-            core: self.core,
-            clients: self.clients,
-        })
-        .resolve(select, die)
-        {
+            ..*self
+        };
+        match among_victims.resolve(select, die) {
             ReplicaTarget::Nodes(mut nodes) => {
                 nodes.retain(|node| self.victims.contains(node));
                 Some(ReplicaTarget::Nodes(nodes))
@@ -172,11 +160,7 @@ impl Targets<'_> {
                 .copied()
                 .filter(|cut| usize::from(cut.min_replicas()) <= self.all.len())
                 .collect();
-            let cut = match cuts.as_slice() {
-                [] => return None,
-                [only] => *only,
-                several => several[die.index(several.len())],
-            };
+            let cut = *die.pick(&cuts)?;
             return Some(match &form.order {
                 Some(order) => Partition::Cut {
                     cut,

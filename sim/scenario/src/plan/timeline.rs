@@ -17,19 +17,10 @@ use crate::plan::rng::{PlanKey, PlanRng};
 
 /// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
 /// or the cluster size rules out leaves a gap in the schedule.
+///
+/// Also returns the number of every draw with the index of its entry in `nemesis.faults`. That
+/// includes the draws that were discarded.
 pub fn draw(
-    nemesis: &Nemesis,
-    targets: &Targets<'_>,
-    heal: Instant,
-    above: FaultNumber,
-    dice: &mut PlanRng,
-) -> Vec<TimedFault> {
-    draw_with_entries(nemesis, targets, heal, above, dice).0
-}
-
-/// Like [`draw`], but also returns the number of every draw with the index of its entry in
-/// `nemesis.faults`. That includes the draws that were discarded.
-pub(super) fn draw_with_entries(
     nemesis: &Nemesis,
     targets: &Targets<'_>,
     heal: Instant,

@@ -6,7 +6,7 @@ use synod_adapter::ids::{Node, REPLICAS_MAX};
 use synod_adapter::settings::EngineSettings;
 
 use super::section_form;
-use crate::constants::VERSION_MAX;
+use crate::constants::{DEFAULT_REPLICAS, VERSION_MAX};
 use crate::key_types::ValueKind;
 use crate::keys::{COUNT, MS, SECOND, TIME, TIME_MAX};
 use crate::kinds::added_keys;
@@ -57,6 +57,14 @@ section_form! {
     ///
     /// Default: `heartbeat` plus 10ms
     "retransmit" retransmit: Ranged<Time> = TIME, bounded(MS, 60 * SECOND, "the retransmission timeout is 1ms to 60s");
+}
+
+impl ClusterForm {
+    /// Returns the possible cluster sizes.
+    pub(crate) fn sizes(&self) -> Ranged<Count> {
+        let replicas = self.replicas.as_ref();
+        replicas.map_or(Ranged::fixed(DEFAULT_REPLICAS), |it| it.get_ref().clone())
+    }
 }
 
 /// The size and configuration of the cluster.
