@@ -22,7 +22,10 @@ use crate::test_names::names;
 use proptest::prelude::*;
 
 use super::*;
+use crate::form::Repro;
+use crate::plan::Plan;
 use crate::plan::draw::draw;
+use crate::plan::reproducer::to_toml;
 
 const HEAD: &str = "format = 1\ntitle = \"t\"\nwhy = \"w\"\n";
 
@@ -54,6 +57,16 @@ fn load_with_rendered_warnings(body: &str) -> (Vec<Loaded>, String) {
     let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
     let rendered = warnings.map(|warning| warning.render(false)).collect();
     (found, rendered)
+}
+
+/// Returns the plan that the reproducer of `plan` draws.
+fn reproduced(plan: &Plan) -> Plan {
+    let repro = Repro {
+        seed: plan.seed,
+        ..Repro::default()
+    };
+    let pinned = parse("x", &to_toml(plan, &repro), &[], &names());
+    draw(&pinned.unwrap_or_else(|error| panic!("{error}")), plan.seed)
 }
 
 /// Asserts that loading reports every part: in a warning if the first part starts with

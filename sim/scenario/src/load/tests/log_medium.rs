@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::form::Repro;
-use crate::plan::reproducer::to_toml;
 
 #[test]
 fn ring_is_rounded_up_and_survives_in_a_reproducer() {
@@ -14,12 +12,7 @@ fn ring_is_rounded_up_and_survives_in_a_reproducer() {
     let scenario = found.remove(0).scenario;
     let rings = (0..16).map(|seed| {
         let plan = draw(&scenario, seed);
-        let repro = Repro {
-            seed,
-            ..Repro::default()
-        };
-        let loaded = parse("x", &to_toml(&plan, &repro), &[], &names()).unwrap();
-        assert_eq!(draw(&loaded, seed).cluster, plan.cluster);
+        assert_eq!(reproduced(&plan).cluster, plan.cluster);
         plan.cluster.knobs.ring
     });
     assert_eq!(rings.collect::<BTreeSet<_>>(), [None, Some(8192)].into());

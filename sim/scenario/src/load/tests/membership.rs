@@ -2,12 +2,8 @@
 
 use synod_adapter::ids::Node;
 
-use super::{assert_reports, load_valid};
-use crate::form::Repro;
-use crate::load::parse;
+use super::{assert_reports, load_valid, reproduced};
 use crate::plan::draw::draw;
-use crate::plan::reproducer::to_toml;
-use crate::test_names::names;
 
 #[test]
 fn invalid_members_and_versions_are_errors() {
@@ -79,14 +75,6 @@ fn every_key_survives_a_reproducer() {
     for seed in 0..20 {
         let plan = draw(&scenario, seed);
         assert_eq!(plan.cluster.founders(), [Node(0), Node(1), Node(2)]);
-        let repro = Repro {
-            seed,
-            ..Repro::default()
-        };
-        let pinned = parse("x", &to_toml(&plan, &repro), &[], &names());
-        assert_eq!(
-            draw(&pinned.unwrap_or_else(|error| panic!("{error}")), seed),
-            plan
-        );
+        assert_eq!(reproduced(&plan), plan);
     }
 }

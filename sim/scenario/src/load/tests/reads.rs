@@ -4,8 +4,6 @@ use synod_adapter::reads::ReadSettings;
 use synod_adapter::time::Span;
 
 use super::*;
-use crate::form::Repro;
-use crate::plan::reproducer::to_toml;
 
 fn settings(engine: &str) -> ReadSettings {
     let scenario = load_valid(&format!("[workload]\n[engine]\n{engine}\n"));
@@ -39,12 +37,7 @@ fn reproducer_keeps_the_read_keys() {
     );
     for seed in 0..8 {
         let plan = draw(&scenario, seed);
-        let repro = Repro {
-            seed,
-            ..Repro::default()
-        };
-        let loaded = parse("x", &to_toml(&plan, &repro), &[], &names()).unwrap();
-        let again = draw(&loaded, seed);
+        let again = reproduced(&plan);
         assert_eq!(again.cluster, plan.cluster);
         assert_eq!(again.workload, plan.workload);
     }

@@ -1,14 +1,10 @@
 //! Tests of replica selections and of the targets that a plan draws from them.
 
-use crate::test_names::names;
 use synod_adapter::ids::Node;
 
-use super::{assert_contains, assert_reports, load_valid, warnings};
+use super::{assert_contains, assert_reports, load_valid, reproduced, warnings};
 use crate::fault::ReplicaTarget;
-use crate::form::Repro;
-use crate::load::parse;
 use crate::plan::draw::draw;
-use crate::plan::reproducer::to_toml;
 use crate::plan::{Expectation, Verb};
 
 fn body(steps: &str) -> String {
@@ -69,13 +65,7 @@ fn selections_round_trip_through_a_reproducer() {
         panic!("{:?}", plan.script[0]);
     };
     assert!((5..=9).contains(&count));
-    let repro = Repro {
-        seed: 3,
-        ..Repro::default()
-    };
-    let pinned = to_toml(&plan, &repro);
-    let again = parse("x", &pinned, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(draw(&again, 3).script, plan.script);
+    assert_eq!(reproduced(&plan).script, plan.script);
     assert!(matches!(
         &plan.script[3].verb,
         Verb::Expect { what: Expectation::Ready(ReplicaTarget::Nodes(nodes)), .. } if nodes.len() == 3
