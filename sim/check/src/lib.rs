@@ -24,16 +24,11 @@
 //! use synod_adapter::fact::Fact;
 //! use synod_adapter::ids::Node;
 //! use synod_check::checkers::scope::CheckScope;
-//! use synod_check::checkers::suite::{Suite, SuiteConfig};
+//! use synod_check::checkers::suite::Suite;
 //! use synod_check::trace::event::{Event, Stamp};
 //! use synod_check::trace::observer::Observer;
 //!
-//! let mut suite = Suite::new(SuiteConfig {
-//!     replicas: 3,
-//!     reader: None,
-//!     checks: CheckScope::All,
-//!     check_filter: Default::default(),
-//! });
+//! let mut suite = Suite::new(3, None, CheckScope::All, &Default::default());
 //! let mut commit = |replica, value| {
 //!     let fact = &Fact::Chosen { slot: 4, value };
 //!     suite.on(Stamp::default(), &Event::Fact { node: Node(replica), fact })

@@ -28,19 +28,6 @@ crate::reasons! {
     contradictory_write(node: Replica, contradiction: Cause) = "{node} wrote {contradiction}";
 }
 
-/// The settings of a [`Suite`].
-#[derive(Clone)]
-pub struct SuiteConfig {
-    /// The number of replicas.
-    pub replicas: u8,
-    /// The decoder of messages and disk contents. Without one, checks that need either are skipped.
-    pub reader: Option<&'static dyn Reader>,
-    /// Whether to run all checks or only the black-box checks.
-    pub checks: CheckScope,
-    /// The checks within that scope that are enabled.
-    pub check_filter: CheckFilter,
-}
-
 /// The reference model and all checkers of a run.
 #[derive(Clone)]
 pub struct Suite {
@@ -106,14 +93,15 @@ impl Suite {
         kinds.any(|kind| !subject.log_events().contains(kind))
     }
 
-    /// Creates a suite for a new run.
-    pub fn new(config: SuiteConfig) -> Self {
-        let SuiteConfig {
-            replicas,
-            reader,
-            checks,
-            check_filter: filter,
-        } = config;
+    /// Creates a suite for a new run, with the checks that are within `checks` and that `filter` enables.
+    ///
+    /// `reader` decodes messages and disk contents. Without one, checks that need either are skipped.
+    pub fn new(
+        replicas: u8,
+        reader: Option<&'static dyn Reader>,
+        checks: CheckScope,
+        filter: &CheckFilter,
+    ) -> Self {
         let (all, in_scope) = match checks {
             CheckScope::All => ((1 << Self::NAMES.len()) - 1, SignalMask::ALL),
             CheckScope::Client => (Checkers::client_visible(), SignalMask::CLIENTS),
@@ -167,12 +155,15 @@ impl Suite {
         }
     }
 
+    /// Returns the set with only the check called `name`, or the empty set if the suite has no such check.
+    fn bit_of(name: &str) -> u64 {
+        let position = Self::NAMES.iter().position(|known| *known == name);
+        position.map_or(0, |at| 1 << at)
+    }
+
     /// Returns whether `name` is one of the suite's black-box checks.
     pub fn is_black_box(name: &str) -> bool {
-        Self::NAMES
-            .iter()
-            .position(|known| *known == name)
-            .is_some_and(|at| Checkers::client_visible() >> at & 1 == 1)
+        Checkers::client_visible() & Self::bit_of(name) != 0
     }
 
     /// Returns the first violation.
@@ -194,8 +185,7 @@ impl Suite {
     /// Returns a suite for an audit fork. It has `always`, and the black-box checkers with their current
     /// state. Pending operations stay pending unless the fork completes them.
     pub fn auditor(&self) -> Self {
-        let always = Self::NAMES.iter().position(|name| *name == ALWAYS);
-        let kept = self.listening & (Checkers::client_visible() | always.map_or(0, |at| 1 << at));
+        let kept = self.listening & (Checkers::client_visible() | Self::bit_of(ALWAYS));
         Self {
             replicas: self.replicas,
             reader: None,
@@ -222,10 +212,7 @@ impl Suite {
 
     /// Returns whether the check called `name` is enabled.
     pub fn is_enabled(&self, name: &str) -> bool {
-        Self::NAMES
-            .iter()
-            .position(|known| *known == name)
-            .is_some_and(|at| self.enabled >> at & 1 == 1)
+        self.enabled & Self::bit_of(name) != 0
     }
 
     /// Returns the number of comparisons of each enabled check that applies to the run.

@@ -19,7 +19,7 @@ enum Role {
     Leader,
 }
 
-/// The status of a replica's process.
+/// The status of a replica's process. The discriminants are part of the hashes of abstract states.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub enum ReplicaStatus {
     /// The process has crashed, or has never started.

@@ -51,7 +51,7 @@ pub enum RowKind {
         /// The receiver.
         to: Endpoint,
         /// The event number of its send.
-        sent: Option<u64>,
+        sent: u64,
     },
     /// A replica started, with its boot number.
     Boot(Node, u64),
@@ -362,7 +362,7 @@ impl Observer for SpacetimeRecorder {
             Event::Delivered { from, to, sent, .. } => RowKind::Delivered {
                 from: *from,
                 to: *to,
-                sent: Some(*sent),
+                sent: *sent,
             },
             Event::Boot { node, boot } => {
                 self.inferred_ballots.retain(|(seen, _), _| seen != node);

@@ -8,6 +8,7 @@ use synod_adapter::ids::Node;
 use synod_reports::record::Deliveries;
 
 use crate::trace::event::Event;
+use crate::trace::replica_summary::ReplicaStatus;
 
 /// The distances in slots behind the highest applied slot at which lag levels 1 and 2 begin.
 const LAG_THRESHOLDS: [u64; 2] = [8, 64];
@@ -32,17 +33,6 @@ impl Role {
     }
 }
 
-/// The status of a replica's process.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Status {
-    #[default]
-    Down,
-    Recovering,
-    Ready,
-    Paused,
-    Halted,
-}
-
 /// The peers that a replica can reach in both directions.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Connectivity {
@@ -54,9 +44,9 @@ enum Connectivity {
 
 #[derive(Clone, Default)]
 struct AbstractReplicaState {
-    status: Status,
+    status: ReplicaStatus,
     /// The status to restore when a pause ends.
-    status_before_pause: Status,
+    status_before_pause: ReplicaStatus,
     role: Role,
     ballot: BallotPair,
     /// The number of slots that the replica reports as applied.
@@ -107,17 +97,19 @@ impl AbstractClusterState {
             Event::Boot { node, .. } => {
                 let standing = self.entry(*node);
                 (standing.role, standing.applied) = (Role::Follower, 0);
-                self.set_status(*node, Status::Recovering);
+                self.set_status(*node, ReplicaStatus::Recovering);
                 self.update_lags();
                 true
             }
-            Event::Ready(node) => self.set_status(*node, Status::Ready),
-            Event::Killed(node) | Event::PowerLost(node) => self.set_status(*node, Status::Down),
-            Event::Halted { node, .. } => self.set_status(*node, Status::Halted),
+            Event::Ready(node) => self.set_status(*node, ReplicaStatus::Up),
+            Event::Killed(node) | Event::PowerLost(node) => {
+                self.set_status(*node, ReplicaStatus::Down)
+            }
+            Event::Halted { node, .. } => self.set_status(*node, ReplicaStatus::Halted),
             Event::Paused(node) => {
                 let standing = self.entry(*node);
                 standing.status_before_pause = standing.status;
-                self.set_status(*node, Status::Paused)
+                self.set_status(*node, ReplicaStatus::Paused)
             }
             Event::Resumed(node) => {
                 let before = self.entry(*node).status_before_pause;
@@ -142,7 +134,7 @@ impl AbstractClusterState {
         &mut self.replicas[usize::from(node.0)]
     }
 
-    fn set_status(&mut self, node: Node, life: Status) -> bool {
+    fn set_status(&mut self, node: Node, life: ReplicaStatus) -> bool {
         self.entry(node).status = life;
         true
     }

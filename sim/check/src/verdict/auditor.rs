@@ -155,19 +155,13 @@ mod tests {
     use super::*;
     use crate::checkers::filter::CheckFilter;
     use crate::checkers::scope::CheckScope;
-    use crate::checkers::suite::SuiteConfig;
     use crate::testing::success;
     use synod_linearizability::checker::online::OnlineChecker;
 
     #[test]
     fn write_reply_does_not_pass_as_a_read_of_an_absent_key() {
         let passes = |result| {
-            let suite = Suite::new(SuiteConfig {
-                replicas: 3,
-                reader: None,
-                checks: CheckScope::All,
-                check_filter: CheckFilter::default(),
-            });
+            let suite = Suite::new(3, None, CheckScope::All, &CheckFilter::default());
             let mut auditor =
                 Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()), None);
             auditor.pending.insert(1, Some(Text::from(&b"k"[..])));

@@ -14,7 +14,7 @@ use synod_linearizability::history::recorded::LogPosition;
 
 use crate::checkers::filter::CheckFilter;
 use crate::checkers::scope::CheckScope;
-use crate::checkers::suite::{Suite, SuiteConfig};
+use crate::checkers::suite::Suite;
 use crate::reason::FailureReason;
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::observer::Observer;
@@ -50,25 +50,19 @@ impl RunChecker {
         Suite::NAMES.iter().copied().chain([LINEARIZABILITY])
     }
 
-    /// Creates the oracle for a new run. The arguments are those of a [`SuiteConfig`].
+    /// Creates the oracle for a new run. The arguments are those of [`Suite::new`].
     pub fn new(
         replicas: u8,
         reader: Option<&'static dyn Reader>,
         checks: CheckScope,
         filter: CheckFilter,
     ) -> Self {
-        let judges_histories = filter.is_enabled(LINEARIZABILITY);
         Self {
-            suite: Suite::new(SuiteConfig {
-                replicas,
-                reader,
-                checks,
-                check_filter: filter,
-            }),
+            suite: Suite::new(replicas, reader, checks, &filter),
             history: OnlineChecker::new(),
             has_workload: false,
             own_history: None,
-            checks_linearizability: judges_histories,
+            checks_linearizability: filter.is_enabled(LINEARIZABILITY),
             checked_operations: 0,
             cluster_state: AbstractClusterState::new(replicas),
             deliveries: DeliveryCounter::new(reader),

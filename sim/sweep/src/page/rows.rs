@@ -97,19 +97,14 @@ impl<'a> RowCollector<'a> {
                     ballot,
                 });
             }
-            RowKind::Delivered { from, to, sent } => {
+            RowKind::Delivered { from, to, .. } => {
                 if self.complete(row) {
                     return;
                 }
-                let kind = if sent.is_some() {
-                    "sent before the window"
-                } else {
-                    "message"
-                };
                 self.messages.push(Message {
                     from: (self.lane_of)(*from),
                     to: (self.lane_of)(*to),
-                    kind: self.kinds.number(kind),
+                    kind: self.kinds.number("sent before the window"),
                     delivered: vec![at(row.stamp)],
                     ..Message::default()
                 });
@@ -120,10 +115,7 @@ impl<'a> RowCollector<'a> {
 
     /// If `row` delivers a message that was collected, adds the delivery to it and returns true.
     pub(super) fn complete(&mut self, row: &Row) -> bool {
-        let RowKind::Delivered {
-            sent: Some(sent), ..
-        } = row.what
-        else {
+        let RowKind::Delivered { sent, .. } = row.what else {
             return false;
         };
         let Some(&place) = self.sent.get(&sent) else {

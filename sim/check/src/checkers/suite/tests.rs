@@ -11,12 +11,7 @@ use crate::testing::{applied, call_on, fact_event, leak, success, text};
 use crate::trace::event::Outcome;
 
 fn suite(checks: CheckScope, only: Option<&str>) -> Suite {
-    Suite::new(SuiteConfig {
-        replicas: 3,
-        reader: Some(&SynodReader),
-        checks,
-        check_filter: CheckFilter::only(only),
-    })
+    Suite::new(3, Some(&SynodReader), checks, &CheckFilter::only(only))
 }
 
 fn on(suite: &mut Suite, event: &Event<'_>) -> ControlFlow<()> {
