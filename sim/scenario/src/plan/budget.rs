@@ -46,12 +46,12 @@ impl Budget {
             Some(Core::Count(count)) => (Vec::new(), usize::from(*count)),
             Some(Core::Nodes(names)) => (names.clone(), names.len()),
         };
+        let draw_core = |among: &[Node], dice: &mut PlanRng| match fixed.is_empty() {
+            true => dice.stream(PlanKey::Core, 0).sample(among, size),
+            false => fixed.clone(),
+        };
         if allowed == FaultBudget::None || scenario.follows_membership() {
-            let core = if fixed.is_empty() {
-                dice.stream(PlanKey::Core, 0).sample(&nodes, size)
-            } else {
-                fixed
-            };
+            let core = draw_core(&nodes, dice);
             return Self {
                 victims: nodes,
                 core,
@@ -89,11 +89,7 @@ impl Budget {
             .copied()
             .filter(|node| !victims.contains(node))
             .collect();
-        let core = if fixed.is_empty() {
-            dice.stream(PlanKey::Core, 0).sample(&intact, size)
-        } else {
-            fixed
-        };
+        let core = draw_core(&intact, dice);
         Self { victims, core }
     }
 }

@@ -5,7 +5,7 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
 
 use crate::adaptive;
-use crate::form::Maybe;
+use crate::form::{Maybe, Repro};
 use crate::model::{Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
 use crate::plan::entries::{self, EntryDraw};
@@ -106,10 +106,9 @@ fn draw_with_nemesis_entries(
         dice,
     )
     .min(heal.progress_within);
+    let repro = scenario.repro.as_ref();
     let plan = Plan {
-        scenario: scenario
-            .repro
-            .as_ref()
+        scenario: repro
             .map(|repro| &repro.scenario)
             .filter(|name| !name.is_empty())
             .unwrap_or(&scenario.name)
@@ -130,14 +129,8 @@ fn draw_with_nemesis_entries(
         checks: checks::draw(scenario, dice),
         end,
         overrides: scenario.overrides.clone(),
-        branches: scenario
-            .repro
-            .as_ref()
-            .map_or_else(Vec::new, |repro| repro.branches()),
-        crash_points: scenario
-            .repro
-            .as_ref()
-            .map_or_else(Vec::new, |repro| repro.crash_points()),
+        branches: repro.map_or_else(Vec::new, Repro::branches),
+        crash_points: repro.map_or_else(Vec::new, Repro::crash_points),
     };
     (plan, entries)
 }
