@@ -157,8 +157,8 @@ pub(super) struct BreadthFirstSearch<'s, K, M> {
     pub(super) machine: &'s mut K,
     pub(super) steps: &'s [Step],
     events: &'s [u32],
-    /// The position of the next event.
-    position: usize,
+    /// The position of the next event, which is the number of events processed.
+    pub(super) position: usize,
     /// While the processing of a return is paused, the index of the next configuration to expand.
     returning: Option<usize>,
     /// The pending operation at each window index, or [`NO_RETURN`] if the index is free.
@@ -241,11 +241,6 @@ impl<'s, K: Machine, M: Mask> BreadthFirstSearch<'s, K, M> {
     fn run(mut self) -> SearchResult {
         self.advance(u64::MAX)
             .expect("a search ends before 2^64 steps")
-    }
-
-    /// Returns the number of events processed.
-    pub(super) fn events_processed(&self) -> usize {
-        self.position
     }
 
     /// Runs until the total step count reaches `until`. Returns `None` if the search has not ended.

@@ -68,7 +68,8 @@ pub(super) struct DepthFirstSearch<'s, M> {
     longest: (u32, Option<Vec<u32>>),
     /// Whether to return the longest partial order of a non-linearizable history.
     remember: Remember,
-    work: u64,
+    /// The number of steps so far.
+    pub(super) work: u64,
     pub(super) budget: Budget,
     mask_bits: usize,
 }
@@ -189,11 +190,6 @@ impl<'s, M: Mask> DepthFirstSearch<'s, M> {
             place: self.furthest,
             order: self.longest.1.take().unwrap_or_default(),
         })
-    }
-
-    /// Returns the number of steps so far.
-    pub(super) fn work(&self) -> u64 {
-        self.work
     }
 
     /// Frees the memory of the search, which must not be advanced afterwards.

@@ -170,26 +170,20 @@ pub(super) fn find_failure_point<K: Machine>(
     budget: Budget,
 ) -> Result<Option<FailurePoint>, Exhausted> {
     let Partition { steps, events, .. } = partition;
-    let found = match search(machine, steps, events, Remember::Verdict, budget) {
-        SearchResult::Stuck {
-            operation, place, ..
-        } => {
+    let mut found = search(machine, steps, events, Remember::Verdict, budget);
+    match &mut found {
+        SearchResult::Stuck { place, order, .. } => {
             // Search the prefix again, this time recording orders. The machine's look-ahead still
             // covers the whole partition, so the search stops at the same event.
-            let events = &events[..=place as usize];
-            let order = match search(machine, steps, events, Remember::Order, budget) {
+            let events = &events[..=*place as usize];
+            *order = match search(machine, steps, events, Remember::Order, budget) {
                 SearchResult::Stuck { order, .. } => order,
                 _ => Vec::new(),
             };
-            SearchResult::Stuck {
-                operation,
-                place,
-                order,
-            }
         }
-        SearchResult::Exhausted(_) => depth_first(machine, steps, events, budget),
-        found @ SearchResult::Linearizable { .. } => found,
-    };
+        SearchResult::Exhausted(_) => found = depth_first(machine, steps, events, budget),
+        SearchResult::Linearizable { .. } => {}
+    }
     match found {
         SearchResult::Linearizable { .. } => Ok(None),
         SearchResult::Stuck {

@@ -72,7 +72,7 @@ fn interleave<K: Machine, M: Mask>(
     let mut depth: Option<DepthFirstSearch<'_, M>> = None;
     let mut exhausted = [None; 2];
     loop {
-        let depth_steps = depth.as_ref().map_or(0, DepthFirstSearch::work);
+        let depth_steps = depth.as_ref().map_or(0, |it| it.work);
         let depth_bytes = depth.as_ref().map_or(0, DepthFirstSearch::bytes);
         if exhausted[0].is_none() {
             breadth.budget = Budget {
@@ -95,8 +95,7 @@ fn interleave<K: Machine, M: Mask>(
                 None => {}
             }
             if exhausted[0].is_none()
-                && breadth.work
-                    <= EASY_STEPS_PER_EVENT * breadth.events_processed() as u64 + MIN_SLICE_STEPS
+                && breadth.work <= EASY_STEPS_PER_EVENT * breadth.position as u64 + MIN_SLICE_STEPS
             {
                 continue;
             }
@@ -118,7 +117,7 @@ fn interleave<K: Machine, M: Mask>(
             };
             let until = match exhausted[0] {
                 None => breadth.work,
-                Some(_) => depth.work() + MIN_SLICE_STEPS.max(depth.work() / 4),
+                Some(_) => depth.work + MIN_SLICE_STEPS.max(depth.work / 4),
             };
             match depth.advance(breadth.machine, until) {
                 Some(SearchResult::Exhausted(reason)) => {
@@ -129,7 +128,7 @@ fn interleave<K: Machine, M: Mask>(
                     return PortfolioResult {
                         ending,
                         part: SearchKind::Depth,
-                        steps: breadth.work + depth.work(),
+                        steps: breadth.work + depth.work,
                     };
                 }
                 None => {}
@@ -139,7 +138,7 @@ fn interleave<K: Machine, M: Mask>(
             return PortfolioResult {
                 ending: SearchResult::Exhausted(reason),
                 part: SearchKind::Breadth,
-                steps: breadth.work + depth.as_ref().map_or(0, DepthFirstSearch::work),
+                steps: breadth.work + depth.as_ref().map_or(0, |it| it.work),
             };
         }
     }
