@@ -379,6 +379,10 @@ fn display_bytes(bytes: &Text) -> String {
     format!("{shown}.. ({} bytes)", bytes.len())
 }
 
+fn display_value(value: Option<&Text>) -> String {
+    value.map_or_else(|| "absent".to_owned(), display_bytes)
+}
+
 /// Formats an operation as a call, such as `put(k1, v)`.
 fn describe_call(call: &Call) -> String {
     let key = display_bytes(&call.key);
@@ -386,27 +390,19 @@ fn describe_call(call: &Call) -> String {
         Action::Get => format!("get({key})"),
         Action::Put(new) => format!("put({key}, {})", display_bytes(new)),
         Action::Append(tag) => format!("append({key}, {})", display_bytes(tag)),
-        Action::Cas { expected, new } => format!(
-            "cas({key}, {}, {})",
-            expected
-                .as_ref()
-                .map_or_else(|| "absent".to_owned(), display_bytes),
-            display_bytes(new)
-        ),
+        Action::Cas { expected, new } => {
+            let (expected, new) = (display_value(expected.as_ref()), display_bytes(new));
+            format!("cas({key}, {expected}, {new})")
+        }
         Action::Delete => format!("delete({key})"),
     }
 }
 
 fn describe_result(result: &Return) -> String {
-    let value = |value: &Option<Text>| {
-        value
-            .as_ref()
-            .map_or_else(|| "absent".to_owned(), display_bytes)
-    };
     match result {
         Return::Done => "ok".to_owned(),
-        Return::Value(found) => value(found),
-        Return::Mismatch(found) => format!("mismatch (found {})", value(found)),
+        Return::Value(found) => display_value(found.as_ref()),
+        Return::Mismatch(found) => format!("mismatch (found {})", display_value(found.as_ref())),
     }
 }
 
