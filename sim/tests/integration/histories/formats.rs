@@ -98,7 +98,6 @@ impl State {
                 let txn = |read: &Value| json!([["w", written, number], ["r", 1 - written, read]]);
                 ("txn", txn(&null), Some(txn(&self.registers[1 - written])))
             }
-            _ => panic!("{data_type:?} needs a generator"),
         }
     }
 }
