@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The ablation results for one injected bug.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Ablation {
     /// The number of detections that were examined.
     pub detections: u64,
@@ -17,7 +17,7 @@ pub struct Ablation {
 }
 
 /// The contribution of one check or fault to a bug's detections.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct AblationCounts {
     /// For a check, the detections that it makes as the only enabled check. For a fault, the
     /// detections whose plan contains it.

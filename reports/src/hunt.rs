@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::ablation::Ablation;
 use crate::aliases::CHECKS;
@@ -12,7 +12,7 @@ use crate::record::RunRecord;
 use crate::table::{self, rounded};
 
 /// The description of an injectable bug.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct HuntedBug {
     /// The bug's name on the command line.
     pub name: String,
@@ -60,10 +60,12 @@ pub struct HuntCounters {
     pub first_run: Option<(String, u64)>,
     /// Whether black-box checks alone can detect the bug.
     pub client_visible: bool,
+    /// Whether the CPU limit ended the search early.
+    pub cpu_limit_reached: bool,
 }
 
 /// The counters of one scenario or strategy.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct DetectionCounts {
     /// The number of runs.
     pub runs: u64,
@@ -72,7 +74,7 @@ pub struct DetectionCounts {
 }
 
 /// The detection statistics of one bug.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct HuntRow {
     /// The bug's name.
     pub bug: String,
@@ -86,7 +88,6 @@ pub struct HuntRow {
     pub detections: u64,
     /// The number of runs that hung, crashed their worker or ran out of memory. They indicate a
     /// problem, but are not detections because no check failed.
-    #[serde(default)]
     pub lost: u64,
     /// The number of runs that reached the injected code.
     pub reached: u64,
@@ -111,17 +112,18 @@ pub struct HuntRow {
     pub first_seed: Option<u64>,
     /// The number of failures that the bug does not explain: it had no effect, the run also fails
     /// without it, or the failure does not reproduce.
-    #[serde(default)]
     pub unsound: u64,
     /// The runs and detections of each scenario.
-    #[serde(default)]
     pub scenarios: BTreeMap<String, DetectionCounts>,
     /// The runs and detections of each strategy, excluding lost runs.
-    #[serde(default)]
     pub strategies: BTreeMap<String, DetectionCounts>,
     /// The ablation results, if requested.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub ablation: Option<Ablation>,
+    /// The CPU time of the search.
+    pub cpu_seconds: f64,
+    /// Whether the CPU limit ended the search early.
+    pub cpu_limit_reached: bool,
 }
 
 impl HuntCounters {
@@ -192,6 +194,8 @@ impl HuntRow {
             scenarios: count.scenarios,
             strategies: count.strategies,
             ablation: count.ablation,
+            cpu_seconds: count.cpu_seconds,
+            cpu_limit_reached: count.cpu_limit_reached,
         }
     }
 

@@ -11,8 +11,7 @@ use synod_check::trace::event_log::{Line, LogDepth};
 use synod_reports::aliases::run_name;
 use synod_reports::comparison::ComparisonTally;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_sweep::batch::BatchRunner;
-use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
+use synod_sweep::injectable_bugs::find_bug;
 use synod_sweep::result_folder::{RunInfo, read_info};
 use synod_sweep::results::results;
 use synod_sweep::scenario_source;
@@ -94,10 +93,8 @@ impl Side {
         };
         scenario_source::find_subject(Some(subject))
             .map_err(|message| format!("{message}; `{text}` is not a folder either"))?;
-        if let Some(bug) = bug
-            && !bugs(subject).iter().any(|card| card.name == bug)
-        {
-            return Err(CommandError::usage(unknown_bug_message(subject, bug)));
+        if let Some(bug) = bug {
+            find_bug(subject, bug)?;
         }
         Ok(Self::Subject(RunOptions {
             subject: Some(subject.to_owned()),
@@ -281,14 +278,7 @@ impl Sides<'_> {
         if targets.is_empty() || halt.load(Ordering::Relaxed) {
             return Ok(finished);
         }
-        let work = &self.arguments.work;
-        let mut trials = BatchRunner {
-            jobs: work.jobs(),
-            hang_after: work.hang_after,
-            halt: &halt,
-            known: &[],
-            place: &mut |settings: &Settings| work.open_executor(settings),
-        };
+        let trials = self.arguments.work.batch_runner(&halt);
         trials.for_each_result(settings, targets.into_iter(), &mut |_, line, _| {
             finished.push((line.record.scenario.clone(), line.record.seed));
             self.tally.add(side, line.record);

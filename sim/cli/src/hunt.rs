@@ -6,16 +6,15 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use serde::Serialize;
 use synod_adapter::catalog::default_subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_reports::aliases::run_name;
-use synod_reports::hunt::{self, HuntRow, HuntedBug};
+use synod_reports::hunt::{self, HuntCounters, HuntRow, HuntedBug};
 use synod_reports::{ablation_tables, table};
 use synod_scenario::choices::Strategy;
-use synod_sweep::hunt::{HuntOptions, HuntResult, hunt};
-use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
+use synod_sweep::hunt::{HuntOptions, hunt};
+use synod_sweep::injectable_bugs::{bugs, find_bug, unknown_bug_message};
 use synod_sweep::known_failures;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{CheckScope, Settings};
@@ -137,17 +136,6 @@ const FIRST_SEED: u64 = 1_000_000;
 /// The time between two lines of progress on one bug, in piped output.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A row of the JSON output.
-#[derive(Serialize)]
-struct JsonRow {
-    #[serde(flatten)]
-    row: HuntRow,
-    /// The CPU time of the search.
-    cpu_seconds: f64,
-    /// Whether `--cpu-limit` ended the search early.
-    cpu_limit_reached: bool,
-}
-
 /// Runs `synod hunt` and returns the exit status.
 pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let subject = arguments.subject.as_deref().unwrap_or(default_subject());
@@ -182,8 +170,10 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
         warn(&warning);
     }
     let halt = terminal::interrupt_flag();
+    let mut trials = arguments.work.batch_runner(&halt);
+    trials.known = &known;
     let (mut rows, mut unsound, mut broken) = (Vec::new(), Vec::new(), None);
-    let (mut json_rows, mut notes) = (Vec::new(), Vec::new());
+    let mut notes = Vec::new();
     for (number, card) in (1..).zip(&cards) {
         let progress = |detections, runs| {
             format!(
@@ -201,17 +191,14 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
                 ..base.clone()
             },
             scenarios: scenarios.clone(),
-            known: known.clone(),
             seeds,
             up_to: arguments.up_to,
             until_found: arguments.until_found,
             ablate: arguments.ablate,
-            jobs: arguments.work.jobs(),
-            hang_after: arguments.work.hang_after,
+            cpu_limit: arguments.cpu_limit,
         };
         let bar = terminal::progress(global, Some(seeds.end - seeds.start));
-        let mut open = |settings: &Settings| arguments.work.open_executor(settings);
-        let counted = hunt(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
+        let counted = hunt(&plan, &trials, &mut |count| {
             bar.set_position(count.runs);
             if printed_at.elapsed() >= PROGRESS_INTERVAL {
                 printed_at = Instant::now();
@@ -226,27 +213,18 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
         });
         bar.finish_and_clear();
         match counted {
-            Ok(hunted) => {
-                notes.extend(note(&card.name, &hunted).filter(|_| !halt.load(Ordering::Relaxed)));
-                let HuntResult {
-                    count,
-                    cpu_limit_reached,
-                } = hunted;
+            Ok(count) => {
+                notes.extend(note(&card.name, &count).filter(|_| !halt.load(Ordering::Relaxed)));
                 tracing::info!(target: LOG_TARGET, "{}: {} of {} runs", card.name, count.detections, count.runs);
                 print_finished(arguments, global, &progress(count.detections, count.runs));
                 if let Some((scenario, seed)) = &count.unsound_run {
                     unsound.push(format!("{} in {}", card.name, run_name(scenario, *seed)));
                 }
-                let json = JsonRow {
-                    cpu_seconds: count.cpu_seconds,
-                    cpu_limit_reached,
-                    row: HuntRow::new(card, count),
-                };
+                let row = HuntRow::new(card, count);
                 if arguments.format == Format::Jsonl {
-                    print(&json_document(&json, Format::Jsonl));
+                    print(&json_document(&row, Format::Jsonl));
                 }
-                rows.push(json.row.clone());
-                json_rows.push(json);
+                rows.push(row);
             }
             Err(reason) => {
                 broken = Some(reason);
@@ -270,7 +248,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
                 print(&format!("\n{}", ablation_tables::text(&rows)));
             }
         }
-        Format::Json => print(&json_document(&json_rows, Format::Json)),
+        Format::Json => print(&json_document(&rows, Format::Json)),
         Format::Jsonl => {}
     }
     notes.iter().for_each(|note| print_stderr(note));
@@ -311,13 +289,9 @@ fn print_finished(arguments: &HuntArgs, global: &GlobalOptions, line: &str) {
 }
 
 /// Returns a note on why `bug` was missed or its search was cut short, if either happened.
-fn note(bug: &str, hunted: &HuntResult) -> Option<String> {
-    let HuntResult {
-        count,
-        cpu_limit_reached,
-    } = hunted;
+fn note(bug: &str, count: &HuntCounters) -> Option<String> {
     let runs = table::count(count.runs, "run");
-    match (count.detections, cpu_limit_reached) {
+    match (count.detections, count.cpu_limit_reached) {
         (0, false) => Some(count.describe_miss(bug)),
         (0, true) => Some(format!(
             "{}; stopped by --cpu-limit",
@@ -337,12 +311,7 @@ fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, Command
             Ok(all)
         };
     }
-    let named = |name: &String| {
-        all.iter()
-            .find(|card| card.name == *name)
-            .cloned()
-            .ok_or_else(|| CommandError::usage(unknown_bug_message(subject, name)))
-    };
+    let named = |name: &String| Ok(find_bug(subject, name)?);
     arguments.bugs.iter().map(named).collect()
 }
 

@@ -2,6 +2,7 @@
 
 use std::num::NonZero;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use clap::builder::{FalseyValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -9,6 +10,7 @@ use clap::{Args, ValueEnum};
 use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_scenario::choices::Strategy;
+use synod_sweep::batch::BatchRunner;
 use synod_sweep::pool::{Executor, HarnessError};
 use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};
 use synod_sweep::source::PlanSource;
@@ -224,6 +226,17 @@ impl WorkerOptions {
         settings: &Settings,
     ) -> Result<Executor<'static>, HarnessError> {
         self.executor(Box::leak(scenario_source::open(settings)?))
+    }
+
+    /// Returns a runner without known failures, which stops once `halt` is set.
+    pub(crate) fn batch_runner<'a>(&'a self, halt: &'a AtomicBool) -> BatchRunner<'a> {
+        BatchRunner {
+            jobs: self.jobs(),
+            hang_after: self.hang_after,
+            halt,
+            known: &[],
+            place: Box::new(|settings| self.open_executor(settings)),
+        }
     }
 }
 

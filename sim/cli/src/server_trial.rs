@@ -22,9 +22,9 @@ use synod_scenario::plan::draw::draw;
 use synod_scenario::{embedded, load};
 use synod_sweep::Invocation;
 use synod_sweep::applicability::fit;
-use synod_sweep::job::execute;
+use synod_sweep::job::execute_one;
 use synod_sweep::scenario_source::{self, SelectedScenarios};
-use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::settings::{Artifacts, Settings, Target};
 
 use self::script::Script;
 use crate::failure_summary::{failure_summary, section};
@@ -357,13 +357,9 @@ fn violation(checks: &CheckFilter, set: &[String], replay: &str) -> Option<Strin
         set: set.to_vec(),
         ..Settings::default()
     };
-    let job = Job {
-        number: 0,
-        target: Target::Scenario(SERVER_TRIAL.to_owned(), 0),
-        keep: Artifacts::EventLog,
-    };
+    let target = Target::Scenario(SERVER_TRIAL.to_owned(), 0);
     let mut source = scenario_source::open(&settings).ok()?;
-    let run = execute(source.as_mut(), &settings, &job, &mut |_| ()).ok()?;
+    let run = execute_one(source.as_mut(), &settings, target, Artifacts::EventLog).ok()?;
     let is_same = run.line.record.verdict == Verdict::Safety;
     is_same.then(|| failure_summary(&run, None, replay))
 }

@@ -10,13 +10,13 @@ use synod_reports::aliases::{CHECKS, SCENARIOS, run_name};
 use synod_reports::summary::ResourceUsage;
 use synod_reports::verdict::SweepVerdict;
 use synod_reports::{command, text};
-use synod_sweep::job::{JobReport, execute};
+use synod_sweep::job::{JobReport, execute_one};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::printable::printable;
 use synod_sweep::result_folder::RunInfo;
 use synod_sweep::scenario_source::{SelectedScenarios, find_subject};
 use synod_sweep::seeds::Seeds;
-use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::settings::{Artifacts, Settings, Target};
 use synod_sweep::shrink_job::event_budget;
 use synod_sweep::source::{PlanSource, Selection};
 
@@ -116,17 +116,8 @@ impl<'a> Runner<'a> {
     }
 
     fn run(&mut self, target: Target, keep: Artifacts) -> Result<JobReport, CommandError> {
-        let job = Job {
-            number: 0,
-            target,
-            keep,
-        };
-        Ok(execute(
-            self.source.as_mut(),
-            self.settings,
-            &job,
-            &mut |_| (),
-        )?)
+        let source = self.source.as_mut();
+        Ok(execute_one(source, self.settings, target, keep)?)
     }
 
     /// Returns the first of `seeds` whose run does not pass, with its exit status. Fails if all pass, but

@@ -4,14 +4,12 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::aliases::{CHECKS, COUNTERS, SCENARIOS};
 use synod_reports::table::{self, count, grouped};
-use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
-use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
-use synod_sweep::seeds::{Seeds, SeedsArgument};
+use synod_sweep::injectable_bugs::{bugs, find_bug};
+use synod_sweep::seeds::SeedsArgument;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::source::Selection;
 use synod_sweep::{Invocation, fault_reach, scenario_source};
@@ -115,15 +113,7 @@ pub(crate) fn run(
     let plan = plan(invocation, arguments)?;
     let mut source = scenario_source::open(&plan.settings)?;
     let halt = terminal::interrupt_flag();
-    let mut place = |settings: &Settings| arguments.work.open_executor(settings);
-    let mut trials = BatchRunner {
-        jobs: arguments.work.jobs(),
-        hang_after: arguments.work.hang_after,
-        halt: &halt,
-        known: &[],
-        place: &mut place,
-    };
-    let all = evaluate(&plan, Some(&mut *source), &mut trials)?;
+    let all = evaluate(&plan, &mut *source, &arguments.work.batch_runner(&halt))?;
     match arguments.format {
         Format::Human => print(&text(&all, &plan, global.verbose > 0)),
         format @ (Format::Json | Format::Jsonl) => print(&json_document(&all, format)),
@@ -149,33 +139,19 @@ fn plan(invocation: &Invocation, arguments: &TryArgs) -> Result<EvaluationOption
     let selection = load_and_warn(&settings)?.selection();
     crate::server_trial::check(invocation, &settings)?;
     let scenario = single_scenario(&arguments.scenario, &selection)?;
-    let subject = scenario_source::subject_name(&settings, &scenario)?;
+    let subject = scenario_source::subject_of_scenario(&settings, &scenario)?;
     let milestones = selection
         .demands
         .get(&scenario)
         .map_or_else(Vec::new, |demand| demand.milestones.clone());
-    let bugs = selected_bugs(&arguments.bugs, subject)?;
-    let seeds = match arguments.seeds {
-        SeedsArgument::Range(seeds) => seeds,
-        SeedsArgument::Random(count) => Seeds {
-            start: 0,
-            end: count,
-        },
-    };
-    let out_of_reach = match catalog::find(subject) {
-        Some(subject) => {
-            let mut source = scenario_source::open(&settings)?;
-            let plans = (seeds.start..seeds.end).take(SAMPLED_PLANS).map(|seed| {
-                let target = Target::Scenario(scenario.clone(), seed);
-                Ok(source.load_plan(&target)?.plan)
-            });
-            fault_reach::ineffective_fault_kinds(
-                &plans.collect::<Result<Vec<_>, CommandError>>()?,
-                subject,
-            )
-        }
-        None => Vec::new(),
-    };
+    let bugs = selected_bugs(&arguments.bugs, subject.name())?;
+    let seeds = arguments.seeds.resolve(0);
+    let mut source = scenario_source::open(&settings)?;
+    let plans = (seeds.start..seeds.end).take(SAMPLED_PLANS).map(|seed| {
+        let target = Target::Scenario(scenario.clone(), seed);
+        Ok(source.load_plan(&target)?.plan)
+    });
+    let plans = plans.collect::<Result<Vec<_>, CommandError>>()?;
     Ok(EvaluationOptions {
         bugs,
         settings,
@@ -183,7 +159,7 @@ fn plan(invocation: &Invocation, arguments: &TryArgs) -> Result<EvaluationOption
         seeds,
         bug_seeds: arguments.bug_seeds,
         milestones,
-        out_of_reach,
+        out_of_reach: fault_reach::ineffective_fault_kinds(&plans, subject),
         until: Instant::now().checked_add(arguments.time),
     })
 }
@@ -209,9 +185,7 @@ fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, Command
         _ => {}
     }
     for word in words {
-        if !all.iter().any(|card| card.name == *word) {
-            return Err(CommandError::usage(unknown_bug_message(subject, word)));
-        }
+        find_bug(subject, word)?;
     }
     Ok(words.to_vec())
 }

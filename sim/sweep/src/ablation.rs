@@ -22,7 +22,7 @@ const MAX_DETECTIONS: usize = 10;
 /// Fails if the harness itself fails.
 pub(super) fn ablate(
     settings: &Settings,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     found: &[Detection],
 ) -> Result<Ablation, HarnessError> {
     let found = &found[..found.len().min(MAX_DETECTIONS)];
@@ -42,7 +42,7 @@ pub(super) fn ablate(
 /// reported the failure, or the audit in whose fork the failure occurred.
 fn by_check(
     settings: &Settings,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     found: &[Detection],
     targets: &[Target],
     ablation: &mut Ablation,
@@ -86,7 +86,7 @@ fn by_check(
 /// even without the bug, as when a script waits for the fault's effect.
 fn by_fault(
     settings: &Settings,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     found: &[Detection],
     ablation: &mut Ablation,
 ) -> Result<(), HarnessError> {

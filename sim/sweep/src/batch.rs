@@ -11,40 +11,40 @@ use synod_reports::tally::failure_of;
 
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
-use crate::settings::{Artifacts, Job, Settings, Target};
+use crate::settings::{Job, Settings, Target};
+
+type OpenExecutor<'a> = dyn Fn(&Settings) -> Result<Executor<'static>, HarnessError> + 'a;
 
 /// Executes batches of runs on a worker pool, and returns their results in order.
-pub struct BatchRunner<'t, 'a> {
+pub struct BatchRunner<'a> {
     /// The number of workers.
     pub jobs: usize,
     /// The CPU time after which a run counts as hung.
     pub hang_after: Duration,
     /// Set to stop all work immediately.
-    pub halt: &'t AtomicBool,
+    pub halt: &'a AtomicBool,
     /// The known failures. A run that matches one gets the verdict `excused`.
-    pub known: &'t [KnownFailure],
+    pub known: &'a [KnownFailure],
     /// Provides the workers for given settings.
-    pub place: &'t mut dyn FnMut(&Settings) -> Result<Executor<'a>, HarnessError>,
+    pub place: Box<OpenExecutor<'a>>,
 }
 
-impl BatchRunner<'_, '_> {
+impl BatchRunner<'_> {
     /// Runs `targets`. `sink` receives each result in order, with its CPU time in nanoseconds, and
     /// can stop the batch by returning `Break`.
     ///
     /// # Errors
     /// Fails if the harness itself fails.
     pub fn for_each_result(
-        &mut self,
+        &self,
         settings: &Settings,
         targets: impl Iterator<Item = Target> + Clone + Send,
         sink: &mut dyn FnMut(Target, ResultLine, u64) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         let mut done = targets.clone();
-        let mut items = (0..).zip(targets).map(|(number, target)| Job {
-            number,
-            target,
-            keep: Artifacts::Line,
-        });
+        let mut items = (0..)
+            .zip(targets)
+            .map(|(number, target)| Job::line(number, target));
         let mut order: ReorderBuffer<(ResultLine, u64)> = ReorderBuffer::default();
         let mut place = (self.place)(settings)?;
         let pool = WorkerPool {
@@ -77,7 +77,7 @@ impl BatchRunner<'_, '_> {
     /// # Errors
     /// Fails if the harness itself fails.
     pub(crate) fn collect_results(
-        &mut self,
+        &self,
         settings: &Settings,
         targets: &[Target],
     ) -> Result<Vec<ResultLine>, HarnessError> {

@@ -26,7 +26,7 @@ use crate::resource_usage::own_peak_rss;
 use crate::result_folder::{ResultFolder, RunInfo};
 use crate::results::IndexedResult;
 use crate::run_index::RunIndex;
-use crate::settings::{Artifacts, Job};
+use crate::settings::Job;
 
 /// The time after Ctrl-C in which failures are still recorded. `--resume` records the others.
 const RERUN_GRACE: Duration = Duration::from_secs(2);
@@ -110,11 +110,9 @@ pub fn sweep(
     let mut places = (0..roster.size()).filter(|place| !known.contains(place));
     let mut next = || {
         reruns::next(&waiting).or_else(|| {
-            places.next().map(|place| Job {
-                number: place,
-                target: roster.target(place),
-                keep: Artifacts::Line,
-            })
+            places
+                .next()
+                .map(|place| Job::line(place, roster.target(place)))
         })
     };
     let pool = WorkerPool {

@@ -163,8 +163,8 @@ impl Evaluation {
 /// Fails if the harness itself fails.
 pub fn evaluate(
     plan: &EvaluationOptions,
-    source: Option<&mut dyn PlanSource>,
-    trials: &mut BatchRunner<'_, '_>,
+    source: &mut dyn PlanSource,
+    trials: &BatchRunner<'_>,
 ) -> Result<Evaluation, HarnessError> {
     let mut report = Evaluation {
         scenario: plan.scenario.clone(),
@@ -177,9 +177,7 @@ pub fn evaluate(
         .collect();
     let baseline = trials.collect_results(&plan.settings, &targets)?;
     count_baseline(plan, &baseline, &mut report);
-    if let Some(source) = source {
-        count_conditions(source, &targets, &baseline, &mut report)?;
-    }
+    count_conditions(source, &targets, &baseline, &mut report)?;
     compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
         let late = plan.until.is_some_and(|until| until <= Instant::now());
@@ -257,7 +255,7 @@ fn count_effects(effect: &mut FaultEffect, line: &ResultLine, key: &str) {
 /// Repeats each run without each of its fault kinds, and counts the changed outcomes.
 fn compare_without_each_fault(
     plan: &EvaluationOptions,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     targets: &[Target],
     baseline: &[ResultLine],
     report: &mut Evaluation,
@@ -307,7 +305,7 @@ fn outcome(line: &ResultLine) -> Value {
 /// Runs the first seeds with `bug` injected, until a check detects it.
 fn try_bug(
     plan: &EvaluationOptions,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     targets: &[Target],
     baseline: &[ResultLine],
     bug: &str,
@@ -355,11 +353,9 @@ fn try_bug(
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::AtomicBool;
-    use std::time::Duration;
 
     use super::*;
-    use crate::pool::Executor;
-    use crate::test_support::{Behaviour, ScriptedSource};
+    use crate::test_support::{Behaviour, ScriptedSource, batch_runner};
     use synod_scenario::choices::Strategy;
 
     fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Evaluation {
@@ -373,18 +369,6 @@ mod tests {
         settings: Settings,
     ) -> Evaluation {
         let halt = AtomicBool::new(false);
-        let mut place = |_: &Settings| {
-            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
-                behaviour,
-            )))))
-        };
-        let mut trials = BatchRunner {
-            jobs: 1,
-            hang_after: Duration::from_secs(9),
-            halt: &halt,
-            known: &[],
-            place: &mut place,
-        };
         let plan = EvaluationOptions {
             settings,
             scenario: "smoke/fake".to_owned(),
@@ -395,7 +379,8 @@ mod tests {
             out_of_reach: Vec::new(),
             until,
         };
-        evaluate(&plan, None, &mut trials).expect("the harness does not fail")
+        let source = &mut ScriptedSource::new(behaviour);
+        evaluate(&plan, source, &batch_runner(behaviour, &halt)).expect("the harness does not fail")
     }
 
     #[test]

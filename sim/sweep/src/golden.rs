@@ -5,9 +5,9 @@
 use crate::pool::HarnessError;
 use synod_reports::record::Verdict;
 
-use crate::job::execute;
+use crate::job::execute_one;
 use crate::scenario_source;
-use crate::settings::{Artifacts, Job, Settings, Target};
+use crate::settings::{Artifacts, Settings, Target};
 
 /// The path of the digest file, relative to the workspace root.
 pub const PATH: &str = "sim/tests/golden-digests.txt";
@@ -27,14 +27,13 @@ pub fn digests() -> Result<String, HarnessError> {
     let mut source = scenario_source::open(&settings)?;
     let mut text = HEADING.to_owned();
     for seed in 0..SEEDS {
-        let item = Job {
-            number: seed,
-            target: Target::Mix(seed),
-            keep: Artifacts::Line,
-        };
-        let record = execute(source.as_mut(), &settings, &item, &mut |_| ())?
-            .line
-            .record;
+        let report = execute_one(
+            source.as_mut(),
+            &settings,
+            Target::Mix(seed),
+            Artifacts::Line,
+        )?;
+        let record = report.line.record;
         if !matches!(record.verdict, Verdict::Pass | Verdict::Excused) {
             return Err(HarnessError(format!(
                 "{} seed {seed} ended as {}: {}",

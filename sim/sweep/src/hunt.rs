@@ -1,20 +1,19 @@
 //! Measures how often an injected bug is detected over a range of seeds (`synod hunt`).
 
 use std::ops::ControlFlow;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::final_verdict::Cause;
 use synod_reports::hunt::{DetectionCounts, HuntCounters};
-use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
 use crate::ablation::ablate;
 use crate::batch::{BatchRunner, Detection, failed_a_check};
 use crate::invocation::Invocation;
-use crate::pool::{Executor, HarnessError};
+use crate::pool::HarnessError;
 use crate::seeds::Seeds;
 use crate::settings::{CheckScope, Settings, Target};
 
@@ -29,8 +28,6 @@ pub struct HuntOptions {
     pub settings: Settings,
     /// The scenarios to run. Empty for the default suite.
     pub scenarios: Vec<String>,
-    /// The engine's known failures. They count neither as detections nor as unsound.
-    pub known: Vec<KnownFailure>,
     /// The first batch of seeds.
     pub seeds: Seeds,
     /// The maximum number of seeds. Batches of the same size are added until the bug is detected or
@@ -40,34 +37,21 @@ pub struct HuntOptions {
     pub until_found: bool,
     /// Whether to determine which checks and faults the detections need.
     pub ablate: bool,
-    /// The number of workers.
-    pub jobs: usize,
-    /// The CPU time after which a run counts as hung.
-    pub hang_after: Duration,
+    /// The CPU time after which the search stops. Detections made until then are still confirmed, and
+    /// ablated if `ablate` is set.
+    pub cpu_limit: Option<Duration>,
 }
 
-/// The result of [`hunt`].
-pub struct HuntResult {
-    /// The counts of runs and detections.
-    pub count: HuntCounters,
-    /// Whether the CPU limit ended the search early.
-    pub cpu_limit_reached: bool,
-}
-
-/// Hunts one bug. `place` provides the workers for given settings, and `progress` is called after every run.
-///
-/// The search stops once the runs have used `cpu_limit`. Detections made until then are still confirmed, and
-/// ablated if the plan asks for it.
+/// Hunts one bug, and calls `progress` after every run. The known failures of `trials` count neither
+/// as detections nor as unsound.
 ///
 /// # Errors
 /// Fails if the harness itself fails.
-pub fn hunt<'a>(
+pub fn hunt(
     plan: &HuntOptions,
-    cpu_limit: Option<Duration>,
-    halt: &AtomicBool,
-    place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, HarnessError>,
+    trials: &BatchRunner<'_>,
     progress: &mut dyn FnMut(&HuntCounters),
-) -> Result<HuntResult, HarnessError> {
+) -> Result<HuntCounters, HarnessError> {
     let invocation = Invocation::of_catalog();
     let cpu_before = invocation.cpu_time().unwrap_or_default();
     // A run that hangs or crashes reports no CPU time; the system counts that of its dead worker.
@@ -79,13 +63,6 @@ pub fn hunt<'a>(
         count.cpu_seconds >= limit.as_secs_f64() || count.lost > 0 && by_system >= limit
     };
     let mut out_of_cpu = false;
-    let mut trials = BatchRunner {
-        jobs: plan.jobs,
-        hang_after: plan.hang_after,
-        halt,
-        known: &plan.known,
-        place,
-    };
     let mut count = HuntCounters::default();
     let mut found: Vec<Detection> = Vec::new();
     let each = plan.scenarios.len().max(1) as u64;
@@ -94,7 +71,7 @@ pub fn hunt<'a>(
     let end = u64::MAX;
     let all = targets_of(&plan.scenarios, Seeds { end, ..plan.seeds });
     let mut most = batch;
-    let cpu_limit_reached = loop {
+    count.cpu_limit_reached = loop {
         let before = count.runs;
         let [done, left] =
             [count.runs, most - count.runs].map(|runs| usize::try_from(runs).unwrap_or(usize::MAX));
@@ -106,17 +83,17 @@ pub fn hunt<'a>(
                 new.push(Detection { target, line });
             }
             progress(&count);
-            out_of_cpu = cpu_limit.is_some_and(|limit| is_spent(&count, limit));
+            out_of_cpu = plan.cpu_limit.is_some_and(|limit| is_spent(&count, limit));
             if out_of_cpu || found_now && plan.until_found {
                 return ControlFlow::Break(());
             }
             ControlFlow::Continue(())
         })?;
-        found.extend(confirm(plan, &mut trials, new, &mut count)?);
+        found.extend(confirm(plan, trials, new, &mut count)?);
         let enough = !found.is_empty() && (plan.until_found || count.runs >= most);
         // An empty batch means that the seeds are exhausted.
         let is_over = count.runs == before;
-        if enough || is_over || halt.load(std::sync::atomic::Ordering::Relaxed) {
+        if enough || is_over || trials.halt.load(Ordering::Relaxed) {
             break false;
         }
         if count.runs >= most {
@@ -138,18 +115,15 @@ pub fn hunt<'a>(
     found.truncate(CONFIRMATION_BATCH);
     count.client_visible = match plan.settings.checks.unwrap_or_default() {
         CheckScope::Client => count.detections > 0,
-        CheckScope::All => is_client_visible(plan, &mut trials, &found)?,
+        CheckScope::All => is_client_visible(plan, trials, &found)?,
     };
     if plan.ablate && !found.is_empty() {
-        let ablation = ablate(&plan.settings, &mut trials, &found)?;
+        let ablation = ablate(&plan.settings, trials, &found)?;
         // Discard an interrupted study: its missing runs would look like unneeded checks.
-        let whole = !halt.load(std::sync::atomic::Ordering::Relaxed);
+        let whole = !trials.halt.load(Ordering::Relaxed);
         count.ablation = whole.then_some(ablation);
     }
-    Ok(HuntResult {
-        count,
-        cpu_limit_reached,
-    })
+    Ok(count)
 }
 
 fn targets_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target> + Clone + Send {
@@ -208,7 +182,7 @@ fn shares<'c>(
 /// unsound. If the whole first batch is confirmed, the rest is accepted without re-runs.
 fn confirm(
     plan: &HuntOptions,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     new: Vec<Detection>,
     count: &mut HuntCounters,
 ) -> Result<Vec<Detection>, HarnessError> {
@@ -256,7 +230,7 @@ fn confirm(
 /// instrumentation.
 fn is_client_visible(
     plan: &HuntOptions,
-    trials: &mut BatchRunner<'_, '_>,
+    trials: &BatchRunner<'_>,
     found: &[Detection],
 ) -> Result<bool, HarnessError> {
     // Enable every black-box check, regardless of the hunt's own filter.
@@ -281,13 +255,15 @@ fn is_client_visible(
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+    use std::sync::atomic::AtomicBool;
 
     use super::*;
     use crate::lost_run;
-    use crate::test_support::{Behaviour, ScriptedSource};
+    use crate::test_support::{Behaviour, batch_runner};
     use synod_check::verdict::HARNESS;
     use synod_reports::ablation::AblationCounts;
     use synod_reports::fingerprint::fingerprint;
+    use synod_reports::known::KnownFailure;
     use synod_scenario::choices::Strategy;
 
     fn plan(seeds: Seeds, up_to: u64, until_found: bool) -> HuntOptions {
@@ -297,13 +273,11 @@ mod tests {
                 ..Settings::default()
             },
             scenarios: Vec::new(),
-            known: Vec::new(),
             seeds,
             up_to,
             until_found,
             ablate: true,
-            jobs: 1,
-            hang_after: Duration::from_secs(9),
+            cpu_limit: None,
         }
     }
 
@@ -313,14 +287,7 @@ mod tests {
 
     fn counted(behaviour: Behaviour, plan: &HuntOptions) -> HuntCounters {
         let halt = AtomicBool::new(false);
-        let mut open = |_: &Settings| {
-            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
-                behaviour,
-            )))))
-        };
-        hunt(plan, None, &halt, &mut open, &mut |_| ())
-            .expect("the harness does not fail")
-            .count
+        hunt(plan, &batch_runner(behaviour, &halt), &mut |_| ()).expect("the harness does not fail")
     }
 
     #[test]
@@ -388,14 +355,11 @@ mod tests {
         assert_eq!(not_found.ablation, None);
         let plan = plan(seeds, 0, false);
         let halt = AtomicBool::new(false);
-        let mut open = |_: &Settings| {
-            let fake = ScriptedSource::new(Behaviour::BugFailsEvery(20));
-            Ok(Executor::Here(Box::leak(Box::new(fake))))
-        };
-        let interrupted = hunt(&plan, None, &halt, &mut open, &mut |count| {
-            halt.store(count.detections == 2, std::sync::atomic::Ordering::Relaxed);
+        let trials = batch_runner(Behaviour::BugFailsEvery(20), &halt);
+        let interrupted = hunt(&plan, &trials, &mut |count| {
+            halt.store(count.detections == 2, Ordering::Relaxed);
         });
-        let interrupted = interrupted.expect("the harness does not fail").count;
+        let interrupted = interrupted.expect("the harness does not fail");
         assert_eq!((interrupted.detections, interrupted.ablation), (2, None));
     }
 
@@ -411,8 +375,8 @@ mod tests {
 
     #[test]
     fn known_failure_is_not_a_detection() {
-        let mut plan = plan(Seeds { start: 0, end: 50 }, 0, false);
-        plan.known = vec![KnownFailure {
+        let plan = plan(Seeds { start: 0, end: 50 }, 0, false);
+        let known = [KnownFailure {
             fingerprint: fingerprint("agreement", "slot 0: two values"),
             scenarios: vec!["smoke/mix-0".to_owned()],
             reason: "#7".to_owned(),
@@ -420,9 +384,15 @@ mod tests {
             runs: 0,
             pattern: None,
         }];
+        let halt = AtomicBool::new(false);
+        let counted = |behaviour| {
+            let mut trials = batch_runner(behaviour, &halt);
+            trials.known = &known;
+            hunt(&plan, &trials, &mut |_| ()).expect("the harness does not fail")
+        };
         // Seeds 0 and 30 run that scenario.
-        assert_eq!(counted(Behaviour::FailEvery(10), &plan).unsound, 3);
-        assert_eq!(counted(Behaviour::BugFailsEvery(10), &plan).detections, 3);
+        assert_eq!(counted(Behaviour::FailEvery(10)).unsound, 3);
+        assert_eq!(counted(Behaviour::BugFailsEvery(10)).detections, 3);
     }
 
     #[test]

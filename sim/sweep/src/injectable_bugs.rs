@@ -19,6 +19,12 @@ pub fn bugs(subject: &str) -> Vec<HuntedBug> {
     cards.unwrap_or_default().into_iter().map(shown).collect()
 }
 
+/// Returns the bug `name` of `subject`, or else the [`unknown_bug_message`].
+pub fn find_bug(subject: &str, name: &str) -> Result<HuntedBug, String> {
+    let found = bugs(subject).into_iter().find(|card| card.name == name);
+    found.ok_or_else(|| unknown_bug_message(subject, name))
+}
+
 /// Returns the error message for an unknown bug name, with the closest match if there is one.
 pub fn unknown_bug_message(subject: &str, name: &str) -> String {
     let cards = bugs(subject);

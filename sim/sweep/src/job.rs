@@ -22,7 +22,7 @@ use crate::invocation::Invocation;
 use crate::outputs::OutputFolder;
 use crate::page::run as page;
 use crate::result_folder::failure_folder;
-use crate::settings::{Artifacts, Job, Settings};
+use crate::settings::{Artifacts, Job, Settings, Target};
 use crate::shrink::trial::target_failure;
 use crate::shrink_job::{ShrinkResult, shrink_and_save};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
@@ -241,6 +241,24 @@ pub fn execute(
         _ => 0,
     };
     Ok(report)
+}
+
+/// Executes `target` as a job of its own, outside a pool.
+///
+/// # Errors
+/// Fails as [`execute`] does.
+pub fn execute_one(
+    source: &mut dyn PlanSource,
+    settings: &Settings,
+    target: Target,
+    keep: Artifacts,
+) -> Result<JobReport, HarnessError> {
+    let job = Job {
+        number: 0,
+        target,
+        keep,
+    };
+    execute(source, settings, &job, &mut |_| ())
 }
 
 /// Returns the error with which the runner of the server `engine` has given up the run `record`.

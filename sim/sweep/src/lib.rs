@@ -9,7 +9,7 @@
 //! ```
 //! use synod_builtin as _; // Registers the built-in engines.
 //! use synod_reports::record::Verdict;
-//! use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+//! use synod_sweep::settings::{Artifacts, Settings, Target};
 //! use synod_sweep::{job, scenario_source};
 //!
 //! let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/smoke/healthy-3.toml");
@@ -20,8 +20,7 @@
 //! let mut source = scenario_source::open(&settings)?;
 //! for seed in 0..2 {
 //!     let target = Target::Scenario("smoke/healthy-3".to_owned(), seed);
-//!     let item = Job { number: seed, target, keep: Artifacts::Line };
-//!     let report = job::execute(source.as_mut(), &settings, &item, &mut |_| ())?;
+//!     let report = job::execute_one(source.as_mut(), &settings, target, Artifacts::Line)?;
 //!     assert_eq!(report.line.record.verdict, Verdict::Pass);
 //! }
 //! # Ok::<(), Box<dyn std::error::Error>>(())

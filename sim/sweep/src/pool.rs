@@ -380,11 +380,8 @@ mod tests {
             until: None,
             halt: &halt,
         };
-        let mut items = (0..count).map(|number| Job {
-            number,
-            target: Target::Scenario("s".to_owned(), number),
-            keep: Artifacts::Line,
-        });
+        let mut items =
+            (0..count).map(|number| Job::line(number, Target::Scenario("s".to_owned(), number)));
         let mut reports = Vec::new();
         pool.work(&mut place, &mut || items.next(), &mut |report| {
             reports.push((
@@ -562,11 +559,9 @@ mod tests {
         let mut numbers = 0..;
         let mut seen = 0;
         let mut next = || {
-            numbers.next().map(|number| Job {
-                number,
-                target: Target::Mix(number),
-                keep: Artifacts::Line,
-            })
+            numbers
+                .next()
+                .map(|number| Job::line(number, Target::Mix(number)))
         };
         let ended = pool.work(&mut shell(""), &mut next, &mut |_| {
             seen += 1;

@@ -149,15 +149,17 @@ fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn S
     )
 }
 
-/// Returns the name of the system under test for `scenario`, which `settings` must name.
+/// Returns the system under test for `scenario`, which `settings` must name.
 ///
 /// # Errors
 /// Fails if the scenario is invalid or not named, or if its system under test is unknown.
-pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str, SourceError> {
+pub fn subject_of_scenario(
+    settings: &Settings,
+    scenario: &str,
+) -> Result<&'static dyn Subject, SourceError> {
     SelectedScenarios::named(settings)?
         .find(scenario)
         .and_then(|scenario| subject_of(settings, scenario))
-        .map(Subject::name)
         .ok_or_else(|| SourceError::NoSubject(scenario.to_owned()))
 }
 

@@ -163,6 +163,18 @@ pub struct Job {
     pub keep: Artifacts,
 }
 
+impl Job {
+    /// Creates a job that returns only its result line.
+    pub(crate) const fn line(number: u64, target: Target) -> Self {
+        let keep = Artifacts::Line;
+        Self {
+            number,
+            target,
+            keep,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -23,6 +23,7 @@ use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::plan::{Plan, TimedFault, samples};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::batch::BatchRunner;
 use crate::coordinator::{ExecutionOptions, ProgressListener, SweepResult, sweep};
 use crate::merge;
 use crate::outputs::{OutputFile, OutputFolder, OutputGuard};
@@ -119,12 +120,6 @@ pub fn execution_options<'a>(
     };
     let known: BTreeMap<u64, ResultLine> =
         known.into_iter().map(|line| (place(&line), line)).collect();
-    let known_cost = ResourceUsage {
-        cpu_seconds: 0.0,
-        wall_seconds: 0.0,
-        peak_rss_bytes: None,
-        by_scenario: BTreeMap::new(),
-    };
     ExecutionOptions {
         jobs: 1,
         time: None,
@@ -132,7 +127,23 @@ pub fn execution_options<'a>(
         interrupted,
         known: known.keys().copied().collect(),
         results: Box::new(known.into_iter().map(Ok)),
-        known_cost,
+        known_cost: ResourceUsage::default(),
+    }
+}
+
+/// Returns an executor in this process, whose runs follow `behaviour`.
+pub fn executor(behaviour: Behaviour) -> Executor<'static> {
+    Executor::Here(Box::leak(Box::new(ScriptedSource::new(behaviour))))
+}
+
+/// Returns a runner with one worker, whose runs follow `behaviour`.
+pub fn batch_runner(behaviour: Behaviour, halt: &AtomicBool) -> BatchRunner<'_> {
+    BatchRunner {
+        jobs: 1,
+        hang_after: Duration::from_secs(9),
+        halt,
+        known: &[],
+        place: Box::new(move |_| Ok(executor(behaviour))),
     }
 }
 

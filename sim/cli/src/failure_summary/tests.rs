@@ -13,9 +13,9 @@ use synod_check::trace::observer::Observer;
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_reports::line::ResultLine;
 use synod_reports::record::RunRecord;
-use synod_sweep::job::{JobReport, execute};
+use synod_sweep::job::{JobReport, execute_one};
 use synod_sweep::scenario_source;
-use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::settings::{Artifacts, Settings, Target};
 
 use super::*;
 
@@ -45,12 +45,8 @@ fn first_failure_where(
     let selection = scenario_source::select(&settings).expect("the scenario loads");
     let mut source = scenario_source::open(&settings).expect("the scenario loads");
     let mut run = |seed, keep| {
-        let item = Job {
-            number: 0,
-            target: Target::Scenario(selection.names[0].clone(), seed),
-            keep,
-        };
-        execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("the seed has a plan")
+        let target = Target::Scenario(selection.names[0].clone(), seed);
+        execute_one(source.as_mut(), &settings, target, keep).expect("the seed has a plan")
     };
     let seed = (0..400).find(|seed| {
         let record = run(*seed, Artifacts::Line).line.record;

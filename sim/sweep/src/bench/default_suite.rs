@@ -10,7 +10,7 @@ use synod_reports::record::RunRecord;
 
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::resource_usage::cpu_time_with_children;
-use crate::settings::{Artifacts, Job, Settings, Target};
+use crate::settings::{Job, Settings, Target};
 
 /// A run counts towards the seed rate only if it has at least this many client operations and a
 /// fault that took effect.
@@ -161,11 +161,9 @@ fn sample<'a>(
     };
     let mut numbered = (0..).zip(seeds.clone());
     let mut next = || {
-        numbered.next().map(|(number, seed)| Job {
-            number,
-            target: Target::Mix(seed),
-            keep: Artifacts::Line,
-        })
+        numbered
+            .next()
+            .map(|(number, seed)| Job::line(number, Target::Mix(seed)))
     };
     let mut sample = Sample::default();
     let mut jobs_ns = 0;
@@ -195,16 +193,12 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_support::{Behaviour, ScriptedSource};
+    use crate::test_support::{Behaviour, executor};
 
     #[test]
     fn every_figure_has_one_sample_per_round() {
         let mut runs = 0;
-        let mut open = || {
-            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
-                Behaviour::Pass,
-            )))))
-        };
+        let mut open = || Ok(executor(Behaviour::Pass));
         let figures = measure(3, &(500_000..500_010), &mut open, &mut || runs += 1)
             .expect("the harness does not fail");
         assert!(

@@ -12,19 +12,10 @@ use crate::settings::Target;
 use crate::test_support::{Behaviour, ScriptedSource};
 
 fn line(behaviour: Behaviour, settings: &Settings, seed: u64) -> ResultLine {
-    let item = Job {
-        number: 0,
-        target: Target::Scenario("smoke/fake".to_owned(), seed),
-        keep: Artifacts::Line,
-    };
-    execute(
-        &mut ScriptedSource::new(behaviour),
-        settings,
-        &item,
-        &mut |_| (),
-    )
-    .expect("the scenario has a plan")
-    .line
+    let target = Target::Scenario("smoke/fake".to_owned(), seed);
+    let source = &mut ScriptedSource::new(behaviour);
+    let report = execute_one(source, settings, target, Artifacts::Line);
+    report.expect("the scenario has a plan").line
 }
 
 #[test]
@@ -109,11 +100,7 @@ fn different_digests_are_reported_as_nondeterminism() {
 #[test]
 fn rerun_without_instrumentation_tolerates_a_repair() {
     let scenario = "storage/repair-disturbed".to_owned();
-    let item = Job {
-        number: 0,
-        target: Target::Scenario(scenario.clone(), 71_277_987),
-        keep: Artifacts::Line,
-    };
+    let target = Target::Scenario(scenario.clone(), 71_277_987);
     for only in [CheckFilter::default(), CheckFilter::only(["promises"])] {
         let settings = Settings {
             scenarios: vec![scenario.clone()],
@@ -122,7 +109,7 @@ fn rerun_without_instrumentation_tolerates_a_repair() {
             ..Settings::default()
         };
         let mut source = scenario_source::open(&settings).expect("the scenario loads");
-        let line = execute(source.as_mut(), &settings, &item, &mut |_| ());
+        let line = execute_one(source.as_mut(), &settings, target.clone(), Artifacts::Line);
         let line = line.expect("the scenario has a plan").line;
         assert_eq!((line.twice, line.record.message), (true, None));
     }
@@ -212,19 +199,10 @@ fn library_and_sweep_report_the_same_final_verdict() {
             set: set.iter().map(|&set| set.to_owned()).collect(),
             ..Settings::default()
         };
-        let item = Job {
-            number: 0,
-            target: Target::Scenario(scenario.to_owned(), 0),
-            keep: Artifacts::Line,
-        };
+        let target = Target::Scenario(scenario.to_owned(), 0);
         let mut source = scenario_source::open(&settings).expect("the scenario loads");
-        let spec = run_spec(
-            &settings,
-            source
-                .load_plan(&item.target)
-                .expect("the scenario has a plan"),
-        )
-        .unwrap();
+        let drawn = source.load_plan(&target).expect("the scenario has a plan");
+        let spec = run_spec(&settings, drawn).unwrap();
         assert_eq!(
             synod_core::run::run(&spec).record.verdict,
             raw,
@@ -232,7 +210,7 @@ fn library_and_sweep_report_the_same_final_verdict() {
         );
 
         let library = decide(&spec, Rerun::Skip, &mut synod_core::run::run);
-        let report = execute(source.as_mut(), &settings, &item, &mut |_| ());
+        let report = execute_one(source.as_mut(), &settings, target, Artifacts::Line);
         let mut swept = report.expect("the scenario has a plan").line;
         assert_eq!((swept.record.verdict, swept.expected), (verdict, expected));
         // Only a sweep counts effects per step of the scenario.

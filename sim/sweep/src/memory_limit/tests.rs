@@ -15,7 +15,7 @@ use synod_reports::fingerprint::normalise;
 use synod_scenario::plan::{Plan, samples};
 
 use crate::pool::{Executor, WorkerPool};
-use crate::settings::{Artifacts, Job, Settings, Target};
+use crate::settings::{Job, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
 use crate::worker::work_from;
 
@@ -160,11 +160,9 @@ fn work(jobs: usize, runs: &[&str]) -> Vec<(u64, String)> {
         until: None,
         halt: &halt,
     };
-    let mut items = (0..).zip(runs).map(|(number, &name)| Job {
-        number,
-        target: Target::Scenario(name.to_owned(), 1),
-        keep: Artifacts::Line,
-    });
+    let mut items = (0..)
+        .zip(runs)
+        .map(|(number, &name)| Job::line(number, Target::Scenario(name.to_owned(), 1)));
     let mut reports = Vec::new();
     pool.work(&mut place, &mut || items.next(), &mut |report| {
         let record = report.line.record;

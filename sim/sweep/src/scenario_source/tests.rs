@@ -3,8 +3,8 @@
 use synod_reports::record::Verdict;
 
 use super::*;
-use crate::job::{JobReport, execute};
-use crate::settings::{Artifacts, Job};
+use crate::job::{JobReport, execute_one};
+use crate::settings::Artifacts;
 
 #[test]
 fn unknown_and_unavailable_checks_are_rejected() {
@@ -83,13 +83,9 @@ fn reproducer_of_a_longer_run_replays_exactly() {
             set: set.iter().map(|&set| set.to_owned()).collect(),
             ..Settings::default()
         };
-        let item = Job {
-            number: 0,
-            target: target.clone(),
-            keep: Artifacts::Everything,
-        };
+        let (target, keep) = (target.clone(), Artifacts::Everything);
         let mut source = open(&settings).expect("the scenario loads");
-        execute(source.as_mut(), &settings, &item, &mut |_| {}).expect("the job runs")
+        execute_one(source.as_mut(), &settings, target, keep).expect("the job runs")
     };
     let target = Target::Scenario("safety/weather-3".to_owned(), 4);
     let [once, thrice] = [&[][..], &["longer=3"]].map(|set| run(set, &target));
@@ -147,12 +143,8 @@ fn bug_that_triggers_at_the_start_of_a_fork_is_counted() {
     let mut source = open(&settings).expect("the scenario loads");
     let mut failed = 0;
     for seed in 1_000_010..1_000_022 {
-        let item = Job {
-            number: 0,
-            target: Target::Scenario("safety/weather-5".to_owned(), seed),
-            keep: Artifacts::Line,
-        };
-        let report = execute(source.as_mut(), &settings, &item, &mut |_| {});
+        let target = Target::Scenario("safety/weather-5".to_owned(), seed);
+        let report = execute_one(source.as_mut(), &settings, target, Artifacts::Line);
         let record = report.expect("the job runs").line.record;
         let (_, triggered) = record.bug.expect("a bug is injected");
         failed += u64::from(record.verdict.is_failure());

@@ -13,12 +13,12 @@ use synod_reports::FailureDetails;
 use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Overview, RunSeries};
 use synod_scenario::plan::Plan;
-use synod_sweep::job::{JobReport, execute};
+use synod_sweep::job::{JobReport, execute_one};
 use synod_sweep::overview::write_page;
 use synod_sweep::pool::Executor;
 use synod_sweep::scenario_source::SourceError;
 use synod_sweep::seeds::Seeds;
-use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::settings::{Artifacts, Settings, Target};
 use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
 use synod_sweep::test_support::{NullListener, execution_options, info};
 use synod_sweep::{coordinator, duplicates, report_html, scenario_source};
@@ -117,16 +117,9 @@ impl Reworded {
     }
 
     fn job(&mut self, seed: u64, keep: Artifacts) -> JobReport {
-        let (target, settings) = (
-            Target::Scenario(self.name.clone(), seed),
-            self.settings.clone(),
-        );
-        let job = Job {
-            number: 0,
-            target,
-            keep,
-        };
-        execute(self, &settings, &job, &mut |_| ()).unwrap()
+        let target = Target::Scenario(self.name.clone(), seed);
+        let settings = self.settings.clone();
+        execute_one(self, &settings, target, keep).unwrap()
     }
 
     fn first_failure(&mut self, check: &str, keep: Artifacts) -> JobReport {
