@@ -211,13 +211,12 @@ pub(super) fn describe_entries(file: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_sweep::seeds::Seeds;
     use synod_sweep::test_support::{Behaviour, info, sweep_into};
 
     #[test]
     fn replay_arguments_include_the_options_of_the_sweep() {
         let temp = tempfile::tempdir().expect("a temporary folder can be created");
-        let mut info = info(&["a"], Seeds { start: 3, end: 5 }, None, None);
+        let mut info = info(&["a"], 3..5);
         let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(2), Vec::new());
         info.settings.bug = Some("b".to_owned());
         info.settings.scenarios = vec!["my files/a.toml".to_owned()];

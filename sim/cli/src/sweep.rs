@@ -269,13 +269,9 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
             found
         }
     };
-    let mut info = RunInfo::new(
-        settings,
-        seeds,
-        shard,
-        arguments.max_fail.or(profile.max_fail()),
-        scenarios.selection(),
-    );
+    let mut info = RunInfo::new(settings, seeds, scenarios.selection());
+    info.shard = shard;
+    info.max_fail = arguments.max_fail.or(profile.max_fail());
     info.time = arguments.time.or(profile.time());
     let subject = find_subject(info.settings.subject.as_deref())?;
     info.shrink = event_budget(arguments.shrink, profile.shrink(), subject);
@@ -497,7 +493,7 @@ fn sweep(
         unwritten,
         repeated_otherwise,
         unrecorded,
-    } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
+    } = coordinator::sweep(&info, conduct, &mut place, &mut folder, &mut audience);
     interrupt::forbid_exit();
     let costs = slow_runs::take_cpu_costs(invocation);
     let written = unwritten.is_none();

@@ -135,13 +135,7 @@ impl<'a> Runner<'a> {
             start: seeds.start,
             end: seeds.end,
         };
-        let info = RunInfo::new(
-            self.settings.clone(),
-            range,
-            None,
-            None,
-            self.selection.clone(),
-        );
+        let info = RunInfo::new(self.settings.clone(), range, self.selection.clone());
         let mut tally = info.tally();
         for seed in seeds {
             let line = self.run(target(seed), Artifacts::Line)?.line;

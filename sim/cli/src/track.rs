@@ -155,15 +155,12 @@ mod tests {
 
     use synod_builtin::abd::Abd;
     use synod_check::checkers::filter::CheckFilter;
-    use synod_sweep::seeds::Seeds;
     use synod_sweep::settings::CheckScope;
     use synod_sweep::test_support::info;
 
     #[test]
     fn sweep_key_names_the_scenarios() {
-        let of = |scenarios: &[&str]| {
-            sweep_key(&info(scenarios, Seeds { start: 0, end: 3 }, None, None))
-        };
+        let of = |scenarios: &[&str]| sweep_key(&info(scenarios, 0..3));
         assert_eq!(of(&["a", "b"]), "2 scenarios, seeds 0..3 (a, b)");
         assert_eq!(of(&["a"]), "a, seeds 0..3");
         assert_eq!(
@@ -176,7 +173,7 @@ mod tests {
     #[test]
     fn sweep_key_keeps_its_released_wording() {
         let shard = "1/2".parse().expect("the shard is valid");
-        let mut info = info(&["a"], Seeds { start: 0, end: 3 }, None, None);
+        let mut info = info(&["a"], 0..3);
         info.shard = Some(shard);
         info.settings.bug = Some("b".to_owned());
         info.settings.only = CheckFilter::only(&["ghost".to_owned()]);

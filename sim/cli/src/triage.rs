@@ -138,13 +138,12 @@ mod tests {
     use synod_reports::summary::ScenarioRequirements;
 
     use super::*;
-    use synod_sweep::seeds::Seeds;
     use synod_sweep::test_support::{Behaviour, info, read_results, sweep_into};
 
     #[test]
     fn each_distinct_failure_gets_a_report() {
         let temp = tempfile::tempdir().expect("a temporary folder can be created");
-        let info = info(&["a"], Seeds { start: 0, end: 30 }, None, None);
+        let info = info(&["a"], 0..30);
         let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(9), Vec::new());
         let [failure] = &made.summary.failures[..] else {
             panic!("{:?}", made.summary.failures);
@@ -169,7 +168,7 @@ mod tests {
     #[test]
     fn missing_expected_failure_gets_a_report() {
         let temp = tempfile::tempdir().expect("a temporary folder can be created");
-        let mut info = info(&["a"], Seeds { start: 0, end: 40 }, None, None);
+        let mut info = info(&["a"], 0..40);
         let demand = ScenarioRequirements {
             expect_failure: Some("agreement".to_owned()),
             at_least_ppm: 500_000,

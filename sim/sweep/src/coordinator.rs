@@ -11,7 +11,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use synod_core::run::final_verdict::Cause;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::tally::Tally;
@@ -74,12 +73,12 @@ pub struct SweepResult {
     pub unrecorded: Vec<String>,
 }
 
-/// Runs a sweep. Without a `folder`, the results go only to `audience` and the returned summary.
+/// Runs a sweep. The results go to `folder`, to `audience` and into the returned summary.
 pub fn sweep(
     info: &RunInfo,
     conduct: ExecutionOptions<'_>,
     place_of_work: &mut Executor<'_>,
-    folder: Option<&mut ResultFolder>,
+    folder: &mut ResultFolder,
     audience: &mut dyn ProgressListener,
 ) -> SweepResult {
     let invocation = Invocation::of_catalog();
@@ -159,7 +158,7 @@ pub fn sweep(
             recorder.add(&line);
         }
     }
-    if recorder.folder.is_some() && recorder.error.is_none() {
+    if recorder.error.is_none() {
         let halt = AtomicBool::new(false);
         let again = WorkerPool {
             until: None,
@@ -183,12 +182,7 @@ pub fn sweep(
         });
         recorder.mark_nondeterministic(&repeats.otherwise);
     }
-    let ResultRecorder {
-        tally,
-        folder,
-        error,
-        ..
-    } = recorder;
+
     // Unlike the sum over runs, this includes the coordinator and the start of each worker. It
     // omits the subprocesses of replicas that a worker has killed, so either may be the larger.
     if let (Some(start), Some(end)) = (cpu_before, invocation.cpu_time()) {
@@ -201,32 +195,19 @@ pub fn sweep(
     let read_all = read_error.is_none();
     broken.extend(read_error.map(|error| error.to_string()));
     // Mark incomplete results, so that later readers do not treat them as complete.
-    let interrupted = interrupted || !broken.is_empty() || error.is_some();
-    let mut summary = info.summary(&tally, cost, interrupted);
+    let interrupted = interrupted || !broken.is_empty() || recorder.error.is_some();
+    let mut summary = info.summary(&recorder.tally, cost, interrupted);
     for failure in &mut summary.failures {
         failure.repro = repeats.repros.get(&failure.fingerprint).cloned();
     }
-    if summary
-        .failures
-        .iter()
-        .any(|failure| Cause::from_check_name(&failure.check) == Some(Cause::HarnessPanic))
-    {
-        broken.push("the simulator panicked; see the `harness` failure for the message".to_owned());
-    }
-    // Only the first write error is reported.
-    let mut unwritten = error;
     // Do not replace earlier results that could not be fully read or copied: some would be lost.
-    if read_all
-        && unwritten.is_none()
-        && let Some(folder) = folder
-        && let Err(error) = folder.finish(&summary, &info.title())
-    {
-        unwritten.get_or_insert_with(|| format!("{}: {error}", folder.path().display()));
+    if read_all {
+        recorder.write(|folder| folder.finish(&summary, &info.title()));
     }
     SweepResult {
         summary,
         broken,
-        unwritten,
+        unwritten: recorder.error,
         repeated_otherwise: repeats.otherwise,
         unrecorded: repeats.warnings.into_values().collect(),
     }
@@ -249,8 +230,9 @@ fn with_delayed_halt(interrupted: &AtomicBool, halt: &AtomicBool, work: impl FnO
 /// Passes results, in order, to the tally, the result folder and the progress listener.
 struct ResultRecorder<'a> {
     tally: Tally,
-    folder: Option<&'a mut ResultFolder>,
+    folder: &'a mut ResultFolder,
     listener: &'a mut dyn ProgressListener,
+    /// The first write error. Later ones are not reported.
     error: Option<String>,
     max_fail: Option<u64>,
 }
@@ -276,9 +258,7 @@ impl ResultRecorder<'_> {
             }
         }
         self.write(ResultFolder::flush);
-        if self.folder.is_some() {
-            repeats.request_new(&self.tally);
-        }
+        repeats.request_new(&self.tally);
         match self.error {
             Some(_) => ControlFlow::Break(()),
             None => flow,
@@ -287,11 +267,9 @@ impl ResultRecorder<'_> {
 
     /// Saves the artifacts of a re-run.
     fn save_rerun(&mut self, repeats: &mut FailureReruns<'_>, report: &JobReport) {
-        if let Some(folder) = self.folder.as_deref_mut()
-            && let Err(error) = repeats.save_run(&self.tally, folder, report)
-        {
+        if let Err(error) = repeats.save_run(&self.tally, self.folder, report) {
             self.error
-                .get_or_insert_with(|| format!("{}: {error}", folder.path().display()));
+                .get_or_insert_with(|| format!("{}: {error}", self.folder.path().display()));
         }
     }
 
@@ -311,11 +289,10 @@ impl ResultRecorder<'_> {
     }
 
     fn write(&mut self, action: impl FnOnce(&mut ResultFolder) -> std::io::Result<()>) {
-        if let Some(folder) = self.folder.as_deref_mut()
-            && self.error.is_none()
-            && let Err(error) = action(folder)
+        if self.error.is_none()
+            && let Err(error) = action(self.folder)
         {
-            self.error = Some(format!("{}: {error}", folder.path().display()));
+            self.error = Some(format!("{}: {error}", self.folder.path().display()));
         }
     }
 }
@@ -326,7 +303,6 @@ mod tests {
 
     use super::*;
     use crate::lost_run;
-    use crate::seeds::Seeds;
     use crate::test_support::{
         Behaviour, NullListener, ScriptedSource, create_folder, execution_options, info, merge,
         read_results, sweep_into,
@@ -347,7 +323,7 @@ mod tests {
 
     #[test]
     fn resumed_sweep_writes_the_same_bytes() {
-        let info = info(&["a", "b"], Seeds { start: 0, end: 20 }, None, None);
+        let info = info(&["a", "b"], 0..20);
         let (whole, whole_folder) = run(&info, Behaviour::FailEvery(7), Vec::new());
         let known: Vec<ResultLine> = results(&whole_folder)
             .lines()
@@ -365,19 +341,9 @@ mod tests {
 
     #[test]
     fn sweep_stops_at_max_fail() {
-        let (outcome, folder) = run(
-            &info(
-                &[],
-                Seeds {
-                    start: 1,
-                    end: 1000,
-                },
-                None,
-                Some(2),
-            ),
-            Behaviour::FailEvery(10),
-            Vec::new(),
-        );
+        let mut info = info(&[], 1..1000);
+        info.max_fail = Some(2);
+        let (outcome, folder) = run(&info, Behaviour::FailEvery(10), Vec::new());
         assert_eq!(
             (outcome.summary.runs, outcome.summary.verdicts.safety),
             (20, 2)
@@ -387,11 +353,7 @@ mod tests {
 
     #[test]
     fn artifacts_are_saved_once_per_distinct_failure() {
-        let (outcome, folder) = run(
-            &info(&[], Seeds { start: 0, end: 30 }, None, None),
-            Behaviour::FailEvery(10),
-            Vec::new(),
-        );
+        let (outcome, folder) = run(&info(&[], 0..30), Behaviour::FailEvery(10), Vec::new());
         let [failure] = outcome.summary.failures.as_slice() else {
             panic!("{:?}", outcome.summary.failures)
         };
@@ -414,7 +376,7 @@ mod tests {
 
     #[test]
     fn rerun_with_equal_digest_but_different_record_is_reported() {
-        let info = info(&[], Seeds { start: 0, end: 5 }, None, None);
+        let info = info(&[], 0..5);
         let (original, folder) = run(&info, Behaviour::FailEvery(10), Vec::new());
         assert!(original.repeated_otherwise.is_empty());
         let text = results(&folder);
@@ -434,7 +396,7 @@ mod tests {
 
     /// Resumes a sweep with three finished runs, using a worker program that does not exist.
     fn broken(path: &std::path::Path) -> SweepResult {
-        let info = info(&[], Seeds { start: 0, end: 9 }, None, None);
+        let info = info(&[], 0..9);
         let (_, before) = run(&info, Behaviour::Pass, Vec::new());
         let mut known = read_results(before.path()).expect("the read succeeds");
         known.truncate(3);
@@ -442,7 +404,7 @@ mod tests {
             &info,
             execution_options(&info, &AtomicBool::new(false), known),
             &mut Executor::Children("/nowhere/synod".into(), Vec::new()),
-            Some(&mut create_folder(path, &info)),
+            &mut create_folder(path, &info),
             &mut NullListener,
         )
     }
@@ -463,7 +425,7 @@ mod tests {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let results = place.path().join("results.jsonl");
         std::os::unix::fs::symlink("/dev/full", results).expect("the link is created");
-        let info = info(&[], Seeds { start: 0, end: 9 }, None, None);
+        let info = info(&[], 0..9);
         let outcome = sweep_into(place.path(), &info, Behaviour::Pass, Vec::new());
         assert!(outcome.unwritten.is_some() && outcome.summary.interrupted);
         assert_eq!(outcome.summary.runs, 1, "no later run could be saved");
@@ -490,13 +452,13 @@ mod tests {
             fn progress(&mut self, _: u64, _: u64) {}
         }
         let path = tempfile::tempdir().expect("a temporary folder is available");
-        let info = info(&[], Seeds { start: 1, end: 6 }, None, None);
+        let info = info(&[], 1..6);
         let mut counter = ReproducerCounter(path.path(), Vec::new());
         sweep(
             &info,
             execution_options(&info, &AtomicBool::new(false), Vec::new()),
             &mut Executor::Here(&mut ScriptedSource::new(Behaviour::FailEvery(3))),
-            Some(&mut create_folder(path.path(), &info)),
+            &mut create_folder(path.path(), &info),
             &mut counter,
         );
         assert_eq!(counter.1, [(1, 0), (2, 0), (3, 0), (4, 1), (5, 1)]);
@@ -520,7 +482,8 @@ mod tests {
 
     #[test]
     fn interrupted_sweep_keeps_finished_results() {
-        let info = info(&[], Seeds { start: 0, end: 30 }, None, None);
+        let info = info(&[], 0..30);
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let interrupted = AtomicBool::new(true);
         let known = vec![lost_run::line(
             "x",
@@ -532,7 +495,7 @@ mod tests {
             &info,
             execution_options(&info, &interrupted, known),
             &mut Executor::Here(&mut ScriptedSource::new(Behaviour::Pass)),
-            None,
+            &mut create_folder(place.path(), &info),
             &mut NullListener,
         );
         assert!(outcome.summary.interrupted);

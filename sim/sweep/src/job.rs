@@ -157,6 +157,10 @@ pub fn execute(
                 false => outcome.event_log.clone(),
             });
         }
+        let page = match item.keep {
+            Artifacts::Page(rows) => page::of_run(&outcome, rows),
+            _ => page::of_run(&outcome, page::REPORT_ROWS_MAX),
+        };
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
         line.planned =
@@ -173,15 +177,6 @@ pub fn execute(
         if source.is_adaptive(&item.target) {
             crate::markers::add_settings(&mut line.record, &spec.plan, subject);
         }
-        let rows = if let Artifacts::Page(rows) = item.keep {
-            rows
-        } else {
-            page::REPORT_ROWS_MAX
-        };
-        let page = outcome.spacetime.as_deref().map(|seen| {
-            let (involved, history) = (outcome.trace.involved(&line.record), &outcome.history);
-            page::of_run(&line.record, &involved, history.as_deref(), seen, rows)
-        });
         let draws = source.entry_draws(&item.target, spec.subject.name());
         entry_counts::add(&mut line, &spec, &draws, &outcome.effects);
         JobReport {
@@ -309,16 +304,9 @@ fn page_of_reproducer(
     let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
     spec.record = Recording::Page;
     let outcome = decide(&spec, Rerun::Skip, &mut |spec| source.run_plan(spec)).outcome;
-    let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
-    let (involved, history) = (outcome.trace.involved(record), outcome.history.as_deref());
+    let page = page::of_run(&outcome, page::REPORT_ROWS_MAX)?;
     trace.failure = outcome.trace.failure;
-    Some(page::of_run(
-        record,
-        &involved,
-        history,
-        seen,
-        page::REPORT_ROWS_MAX,
-    ))
+    Some(page)
 }
 
 /// Returns the inputs of a run. `settings` override the scenario file.

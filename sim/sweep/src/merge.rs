@@ -342,17 +342,14 @@ mod tests {
     use super::*;
     use crate::lost_run;
     use crate::result_folder::lock_folder;
-    use crate::seeds::{Seeds, Shard};
+    use crate::seeds::Shard;
     use crate::shrink_failures::SHRUNK_FAILURES_MAX;
     use crate::test_support::{Behaviour, info, merge, sweep_into};
 
     fn run(path: &Path, shard: Option<Shard>) {
-        sweep_into(
-            path,
-            &info(&["a", "b"], Seeds { start: 3, end: 40 }, shard, None),
-            Behaviour::FailEvery(9),
-            Vec::new(),
-        );
+        let mut info = info(&["a", "b"], 3..40);
+        info.shard = shard;
+        sweep_into(path, &info, Behaviour::FailEvery(9), Vec::new());
     }
 
     fn summary_without_timings(path: &Path) -> Summary {
@@ -392,14 +389,8 @@ mod tests {
         let at = |name: &str| place.path().join(name);
         run(&at("whole"), None);
         let shards: Vec<PathBuf> = (1..=3).map(|index| at(&format!("shard{index}"))).collect();
-        for (index, path) in shards.iter().enumerate() {
-            run(
-                path,
-                Some(Shard {
-                    index: index as u64 + 1,
-                    of: 3,
-                }),
-            );
+        for (index, path) in (1..).zip(&shards) {
+            run(path, Some(Shard { index, of: 3 }));
         }
         merge(
             &[shards[2].clone(), shards[0].clone(), shards[1].clone()],
@@ -452,12 +443,10 @@ mod tests {
             .map(|index| {
                 let path = place.path().join(index.to_string());
                 let shard = Shard { index, of: 2 };
-                let seeds = Seeds {
-                    start: 0,
-                    end: most + 1,
-                };
+
                 let known = (0..=most).filter(|seed| shard.contains(*seed)).map(lost);
-                let info = info(&["a"], seeds, Some(shard), None);
+                let mut info = info(&["a"], 0..most + 1);
+                info.shard = Some(shard);
                 let made = sweep_into(&path, &info, Behaviour::Pass, known.collect());
                 for failure in &made.summary.failures {
                     let folder = path.join("failures").join(&failure.fingerprint);
@@ -493,8 +482,8 @@ mod tests {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let shards: Vec<PathBuf> = ["one", "two"].map(|name| place.path().join(name)).into();
         for (path, (index, hash)) in shards.iter().zip([(1, "before"), (2, "after")]) {
-            let shard = Some(Shard { index, of: 2 });
-            let mut info = info(&["a"], Seeds { start: 0, end: 9 }, shard, None);
+            let mut info = info(&["a"], 0..9);
+            info.shard = Some(Shard { index, of: 2 });
             info.settings.hashes = BTreeMap::from([("a".to_owned(), hash.to_owned())]);
             sweep_into(path, &info, Behaviour::Pass, Vec::new());
         }

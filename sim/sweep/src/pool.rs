@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, Sender};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -24,7 +24,7 @@ use crate::lost_run;
 use crate::settings::{Artifacts, Job, Settings, Target};
 use crate::source::PlanSource;
 use crate::worker::WorkerMessage;
-use crate::worker_process::{LossReason, Received, WorkerProcess};
+use crate::worker_process::{LossReason, WorkerProcess};
 
 /// The number of jobs that are sent to a worker at once.
 const BATCH_SIZE: usize = 8;
@@ -239,8 +239,8 @@ impl Supervisor<'_> {
         let _ = self.sender.send(report);
     }
 
-    /// Adds a batch to `pending` if it is nearly empty, and returns the number of jobs added.
-    fn refill(&self, pending: &mut VecDeque<Job>) -> usize {
+    /// Adds a batch to `pending` if it is nearly empty.
+    fn refill(&self, pending: &mut VecDeque<Job>) {
         let before = pending.len();
         if before < REFILL_BELOW && !self.pool.is_draining() {
             while pending.len() < before + BATCH_SIZE {
@@ -248,7 +248,6 @@ impl Supervisor<'_> {
                 pending.push_back(item);
             }
         }
-        pending.len() - before
     }
 
     /// Feeds one worker until no jobs are left or it dies. `suspect` is the number of the job
@@ -279,11 +278,11 @@ impl Supervisor<'_> {
                 child.cut_short();
             }
             match child.receive() {
-                Received::Said(WorkerMessage::Start { seed, scenario, .. }) => {
+                Ok(WorkerMessage::Start { seed, scenario, .. }) => {
                     (began, started) = (true, Some((seed, scenario)));
                     child.restart_timers();
                 }
-                Received::Said(WorkerMessage::Done(report)) => {
+                Ok(WorkerMessage::Done(report)) => {
                     if next == report.number {
                         pending.pop_front();
                         sent -= 1;
@@ -292,13 +291,13 @@ impl Supervisor<'_> {
                         self.send(Ok(*report));
                     }
                 }
-                Received::Said(WorkerMessage::Fail(reason)) => {
+                Ok(WorkerMessage::Fail(reason)) => {
                     child.kill();
                     return Err(HarnessError(reason));
                 }
-                Received::Gone => {
+                Err(RecvTimeoutError::Disconnected) => {
                     let death = child.reap();
-                    let is_certain = Cause::from_check_name(death.check) == Some(Cause::Hang);
+                    let is_certain = death.cause == Cause::Hang;
                     if started.is_some() && *suspect != Some(next) && !is_certain {
                         *suspect = Some(next);
                     } else {
@@ -306,7 +305,7 @@ impl Supervisor<'_> {
                     }
                     return Ok(WorkerExit::Died { began });
                 }
-                Received::Nothing => {
+                Err(RecvTimeoutError::Timeout) => {
                     if let Some(death) =
                         child.check_time_limit(self.pool.hang_after(&pending[0].keep))
                     {
@@ -336,7 +335,7 @@ impl Supervisor<'_> {
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => announced,
         };
-        let line = lost_run::line(&scenario, seed, death.check, death.words);
+        let line = lost_run::line(&scenario, seed, death.cause.check_name(), death.words);
         self.send(Ok(JobReport::new(item.number, line)));
     }
 }

@@ -177,13 +177,12 @@ mod tests {
 
     use super::*;
     use crate::lost_run;
-    use crate::seeds::Seeds;
     use crate::test_support::{create_folder, info};
 
     #[test]
     fn plan_is_saved_if_recording_kills_the_worker() {
         let place = tempfile::tempdir().expect("a temporary folder is available");
-        let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
+        let info = info(&["a"], 0..1);
         let folder = create_folder(place.path(), &info);
         let mut tally = Tally::new();
         let mut record = RunRecord::blank("a", 0, Verdict::Pass);

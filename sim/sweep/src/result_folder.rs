@@ -88,13 +88,7 @@ pub struct RunInfo {
 
 impl RunInfo {
     /// Describes a sweep by this build.
-    pub fn new(
-        settings: Settings,
-        seeds: Seeds,
-        shard: Option<Shard>,
-        max_fail: Option<u64>,
-        selection: Selection,
-    ) -> Self {
+    pub fn new(settings: Settings, seeds: Seeds, selection: Selection) -> Self {
         let settings = Settings {
             hashes: selection.hashes,
             ..settings
@@ -105,8 +99,8 @@ impl RunInfo {
             commit: build::info().commit.to_owned(),
             build: build::identity().to_owned(),
             seeds,
-            shard,
-            max_fail,
+            shard: None,
+            max_fail: None,
             time: None,
             inapplicable: selection.inapplicable,
             tolerated: tolerated_by(&settings),

@@ -148,7 +148,6 @@ mod tests {
 
     use super::*;
     use crate::lost_run;
-    use crate::seeds::Seeds;
     use crate::test_support::info;
 
     fn line(name: &str, seed: u64) -> ResultLine {
@@ -162,7 +161,7 @@ mod tests {
         if let Some(new) = new {
             fs::write(folder.path().join(RESUMED_RESULTS_FILE), new).expect("the write succeeds");
         }
-        let info = info(&["a", "b"], Seeds { start: 5, end: 12 }, None, None);
+        let info = info(&["a", "b"], 5..12);
         results(folder.path(), &info)
             .unwrap()
             .map(|line| {

@@ -127,7 +127,6 @@ fn is_expendable(folder: &OutputFolder) -> bool {
 mod tests {
     use super::*;
     use crate::result_folder::ResultFolder;
-    use crate::seeds::Seeds;
     use crate::test_support::{Behaviour, info, sweep_into};
 
     fn link_latest(path: &Path) {
@@ -136,7 +135,7 @@ mod tests {
 
     /// Creates one result folder per day, and points `latest` at the last.
     fn create_sweeps(runs: &Path, days: u32) -> Vec<PathBuf> {
-        let info = info(&["a"], Seeds { start: 0, end: 3 }, None, None);
+        let info = info(&["a"], 0..3);
         let path = |day| runs.join(format!("202601{day:02}-120000-{}", 100 - day));
         let all: Vec<PathBuf> = (1..=days).map(path).collect();
         for path in &all {

@@ -114,36 +114,16 @@ impl<'a> RunIndex<'a> {
 mod tests {
     use super::*;
     use crate::lost_run;
-    use crate::seeds::{Seeds, Shard};
-    use crate::settings::Settings;
-    use crate::source::Selection;
+    use crate::seeds::Shard;
 
     fn info(names: &[&str], once: &[(&str, u64)], shard: Option<Shard>) -> RunInfo {
-        let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
-        let once: Vec<(String, u64)> = once
-            .iter()
-            .map(|(name, seed)| ((*name).to_owned(), *seed))
-            .collect();
-        let scenarios = names
-            .iter()
-            .chain(once.iter().map(|(name, _)| name))
-            .cloned()
-            .collect();
-        let settings = Settings {
-            scenarios,
-            ..Settings::default()
-        };
-        RunInfo::new(
-            settings,
-            Seeds { start: 5, end: 12 },
-            shard,
-            None,
-            Selection {
-                names,
-                once,
-                ..Selection::default()
-            },
-        )
+        let mut info = crate::test_support::info(names, 5..12);
+        info.shard = shard;
+        for &(name, seed) in once {
+            info.settings.scenarios.push(name.to_owned());
+            info.once.push((name.to_owned(), seed));
+        }
+        info
     }
 
     #[test]

@@ -178,15 +178,11 @@ fn outcome_of(report: JobReport) -> ShrinkOutcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::seeds::Seeds;
     use crate::test_support::info;
 
     #[test]
     fn the_first_of_the_shortest_runs_stands_for_its_failure() {
-        let (info, mut shortest) = (
-            info(&["a"], Seeds { start: 0, end: 5 }, None, None),
-            ShortestRuns::default(),
-        );
+        let (info, mut shortest) = (info(&["a"], 0..5), ShortestRuns::default());
         let run = |seed, events, verdict| RunRecord {
             events,
             ..RunRecord::blank("a", seed, verdict)

@@ -33,10 +33,6 @@ impl SweepOrigin {
             suite: local_suite(settings),
         }
     }
-
-    pub(crate) fn read(folder: &Path) -> Self {
-        read_field(&folder.join(RUN_INFO_FILE), "").unwrap_or_default()
-    }
 }
 
 /// Returns the folder whose scenarios `settings` select in place of the default suite, if there is one.
@@ -49,7 +45,7 @@ pub fn local_suite(settings: &Settings) -> Option<String> {
 /// Returns the shell words that start Synod with the engine of the sweep in `folder`, unless that
 /// engine is built in or the folder is from release 0.1.3 or older.
 pub fn recorded_program(folder: &Path) -> Option<String> {
-    SweepOrigin::read(folder).program
+    read_field::<SweepOrigin>(&folder.join(RUN_INFO_FILE), "")?.program
 }
 
 /// Returns the option that selects the engine of a reproducer in `folder`, and its value.

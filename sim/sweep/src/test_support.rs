@@ -5,6 +5,7 @@
 use crate::folder_error::FolderError;
 use crate::scenario_source::SourceError;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -31,7 +32,7 @@ use crate::pool::Executor;
 use crate::result_folder::{ResultFolder, RunInfo, read_info};
 use crate::results::results;
 use crate::run_index::RunIndex;
-use crate::seeds::{Seeds, Shard};
+use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
@@ -84,27 +85,17 @@ impl ProgressListener for NullListener {
 }
 
 /// Describes a sweep of `scenarios`, or of the default suite if that is empty.
-pub fn info(
-    scenarios: &[&str],
-    seeds: Seeds,
-    shard: Option<Shard>,
-    max_fail: Option<u64>,
-) -> RunInfo {
+pub fn info(scenarios: &[&str], Range { start, end }: Range<u64>) -> RunInfo {
     let names: Vec<String> = scenarios.iter().map(|&name| name.to_owned()).collect();
     let settings = Settings {
         scenarios: names.clone(),
         ..Settings::default()
     };
-    RunInfo::new(
-        settings,
-        seeds,
-        shard,
-        max_fail,
-        Selection {
-            names,
-            ..Selection::default()
-        },
-    )
+    let selection = Selection {
+        names,
+        ..Selection::default()
+    };
+    RunInfo::new(settings, Seeds { start, end }, selection)
 }
 
 /// Returns the options for a sweep with one worker that resumes after the results in `known`.
@@ -178,7 +169,7 @@ pub fn sweep_into(
         info,
         execution_options(info, &interrupted, known),
         &mut Executor::Here(&mut ScriptedSource::new(behaviour)),
-        Some(&mut folder),
+        &mut folder,
         &mut NullListener,
     )
 }

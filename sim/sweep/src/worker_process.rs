@@ -25,16 +25,6 @@ use crate::worker_news;
 /// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
 pub const RETAIN_MEMORY_ENV: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "-1");
 
-/// The result of waiting for a worker's next message.
-pub enum Received {
-    /// The worker sent a message.
-    Said(WorkerMessage),
-    /// The worker closed its standard output.
-    Gone,
-    /// The wait timed out.
-    Nothing,
-}
-
 /// The wall time limit of a run, as a multiple of its CPU time limit.
 const WALL_FACTOR: u32 = 10;
 
@@ -64,19 +54,11 @@ struct Diagnostics {
 }
 
 /// The reason why a run was lost.
-#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LossReason {
-    /// The check name: `hang`, `crash` or `out-of-memory`.
-    pub check: &'static str,
+    /// A hang, a crash or a lack of memory.
+    pub cause: Cause,
     /// The failure message.
     pub words: String,
-}
-
-impl LossReason {
-    const fn new(cause: Cause, words: String) -> Self {
-        let check = cause.check_name();
-        Self { check, words }
-    }
 }
 
 impl WorkerProcess {
@@ -169,43 +151,36 @@ impl WorkerProcess {
             shows_printed,
         };
         // If the worker is already dead, the first call of `receive` detects that.
-        let _ = child.write(&(settings, &settings.local));
+        child.write(&(settings, &settings.local));
         Ok(child)
     }
 
-    fn write<T: serde::Serialize>(&mut self, value: &T) -> std::io::Result<()> {
-        let Some(stdin) = &mut self.stdin else {
-            return Err(std::io::ErrorKind::BrokenPipe.into());
-        };
+    /// Sends one line to the worker. A write error is not reported: the pipe may still hold reports of
+    /// a dead worker, so its death is left for [`Self::receive`] to detect.
+    fn write<T: serde::Serialize>(&mut self, value: &T) {
         let mut line = serde_json::to_string(value).expect("the value serializes to JSON");
         line.push('\n');
-        stdin.write_all(line.as_bytes())
-    }
-
-    /// Sends jobs to the worker. A write error is not reported: the pipe may still hold reports of
-    /// a dead worker, so its death is left for [`Self::receive`] to detect.
-    pub(crate) fn send_jobs<'i>(&mut self, items: impl Iterator<Item = &'i Job>) {
-        for item in items {
-            if self.write(item).is_err() {
-                self.stdin = None;
-            }
-        }
-    }
-
-    /// Asks the worker to end its run at the next event, and to report it.
-    pub(crate) fn cut_short(&mut self) {
-        if self.write(&CUT_SHORT).is_err() {
+        if let Some(stdin) = &mut self.stdin
+            && stdin.write_all(line.as_bytes()).is_err()
+        {
             self.stdin = None;
         }
     }
 
-    /// Waits up to 100 ms for the worker's next message.
-    pub fn receive(&self) -> Received {
-        match self.messages.recv_timeout(Duration::from_millis(100)) {
-            Ok(message) => Received::Said(message),
-            Err(RecvTimeoutError::Timeout) => Received::Nothing,
-            Err(RecvTimeoutError::Disconnected) => Received::Gone,
-        }
+    /// Sends jobs to the worker.
+    pub(crate) fn send_jobs<'i>(&mut self, items: impl Iterator<Item = &'i Job>) {
+        items.for_each(|item| self.write(item));
+    }
+
+    /// Asks the worker to end its run at the next event, and to report it.
+    pub(crate) fn cut_short(&mut self) {
+        self.write(&CUT_SHORT);
+    }
+
+    /// Waits up to 100 ms for the worker's next message. `Disconnected` means that the worker has closed
+    /// its standard output.
+    pub fn receive(&self) -> Result<WorkerMessage, RecvTimeoutError> {
+        self.messages.recv_timeout(Duration::from_millis(100))
     }
 
     /// Shuts down an idle worker by closing its standard input.
@@ -250,7 +225,10 @@ impl WorkerProcess {
         } else {
             return None;
         };
-        Some(LossReason::new(Cause::Hang, words))
+        Some(LossReason {
+            cause: Cause::Hang,
+            words,
+        })
     }
 
     /// Reaps a worker whose output has closed, and classifies its death from its exit status and
@@ -277,12 +255,14 @@ impl WorkerProcess {
         let step = step.map_or_else(String::new, |step| format!(" in a step of {step}"));
         if diagnostics.allocation_failed {
             // The size of the failed allocation is omitted, because it is rarely the cause.
-            let message = format!("the worker exceeded its address space limit{step}");
-            return LossReason::new(Cause::OutOfMemory, message);
+            let words = format!("the worker exceeded its address space limit{step}");
+            let cause = Cause::OutOfMemory;
+            return LossReason { cause, words };
         }
         let mut lines = diagnostics.last.iter();
         if let Some(message) = lines.find_map(|line| line.strip_prefix(HUNG_STEP_PREFIX)) {
-            return LossReason::new(Cause::Hang, message.to_owned());
+            let (cause, words) = (Cause::Hang, message.to_owned());
+            return LossReason { cause, words };
         }
         let last_line = diagnostics
             .last
@@ -290,10 +270,10 @@ impl WorkerProcess {
             .rfind(|line| !line.starts_with("note:"));
         let detail =
             last_line.map_or_else(String::new, |line| format!(": {}", without_thread_id(line)));
-        LossReason::new(
-            Cause::Crash,
-            format!("the worker died{step}: {status}{detail}"),
-        )
+        LossReason {
+            cause: Cause::Crash,
+            words: format!("the worker died{step}: {status}{detail}"),
+        }
     }
 }
 

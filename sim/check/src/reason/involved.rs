@@ -40,11 +40,7 @@ pub struct Involved {
 
 impl Involved {
     /// Returns what is known about a failure of which only the `message` is left.
-    pub fn of_text(message: &str) -> Self {
-        Self::of_message("", message)
-    }
-
-    pub(crate) fn of_message(check: &str, message: &str) -> Self {
+    pub fn of_message(check: &str, message: &str) -> Self {
         Self {
             texts: vec![message.to_owned()],
             details: FailureDetails::of_message(check, message),

@@ -269,7 +269,8 @@ mod tests {
 
     fn selection(log: TestLog, failure: &str) -> Vec<String> {
         let log = log.entries();
-        let suspects = Suspects::of_violation(&log, Mentions::of(&Involved::of_text(failure)));
+        let suspects =
+            Suspects::of_violation(&log, Mentions::of(&Involved::of_message("", failure)));
         let selected = BTreeSet::from_iter(select(&log, &suspects));
         selected
             .into_iter()

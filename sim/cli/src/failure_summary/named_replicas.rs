@@ -81,7 +81,7 @@ mod tests {
             log.report(node, LogEvent::Configuration(Voters::new([node])));
         }
         let log = log.entries();
-        let mut failure = Involved::of_text("r1, r2 and r3 count different voters");
+        let mut failure = Involved::of_message("", "r1, r2 and r3 count different voters");
         failure.circumstances.push("only r4 agrees".to_owned());
         let suspects = Suspects::of_final_state(Mentions::of(&failure));
         let selected = causes::select(&log, &suspects);

@@ -421,7 +421,8 @@ fn long_thread_keeps_its_start_and_its_end() {
 
 #[test]
 fn message_yields_its_slots_ballots_and_values() {
-    let mentions = Mentions::of(&Involved::of_text(
+    let mentions = Mentions::of(&Involved::of_message(
+        "",
         "in a fork where r5 promised r3: r1 executed \"p6.56;\" at log position 42.0, not in slot \
          7 at ballot 2.r3, after #19",
     ));
@@ -443,7 +444,7 @@ fn focus_prefers_a_slot_to_a_key_to_a_replica() {
         ("the replay of the slot was read", ""),
         ("", ""),
     ] {
-        let filter = filter_for(&Involved::of_text(message));
+        let filter = filter_for(&Involved::of_message("", message));
         assert_eq!(filter.options(), options, "{message}");
     }
 }

@@ -8,6 +8,7 @@ use synod_check::reason::Involved;
 use synod_check::trace::event::Stamp;
 use synod_check::trace::replica_summary::STATE_FIELDS;
 use synod_check::trace::spacetime::{Row, RowKind, SpacetimeRecorder};
+use synod_core::run::RunOutcome;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::explanation::{Explanation, explain_on, text};
 use synod_linearizability::checker::models::check_model;
@@ -36,18 +37,14 @@ const BUDGET: Budget = Budget {
     bytes: 128 << 20,
 };
 
-/// Builds the report of a run from its record, its history as JSON lines, and its recorded rows.
-/// The report has at most `rows_max` messages and other events.
-pub(crate) fn of_run(
-    record: &RunRecord,
-    involved: &Involved,
-    history: Option<&str>,
-    seen: &SpacetimeRecorder,
-    rows_max: usize,
-) -> Page {
+/// Builds the report of a run, with at most `rows_max` messages and other events. Returns `None` if
+/// the run has not recorded its rows.
+pub(crate) fn of_run(outcome: &RunOutcome, rows_max: usize) -> Option<Page> {
+    let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
+    let involved = &outcome.trace.involved(record);
     let failed = record.verdict.is_failure();
-    let lines = history;
-    let history = history.and_then(parse_history);
+    let lines = outcome.history.as_deref();
+    let history = lines.and_then(parse_history);
     let failing = history.as_ref().filter(|_| failed);
     let why = failing.and_then(|history| counterexample_for(involved, history));
     let end = at(seen.last());
@@ -103,7 +100,7 @@ pub(crate) fn of_run(
         transition::add_to(&mut page, history, why);
         note_non_linearizable(&mut page, history, why);
     }
-    page
+    Some(page)
 }
 
 /// Returns the first event that the failure cites, such as a wrong delivery or a lost message's write.
@@ -385,7 +382,7 @@ fn waits(
 mod tests {
     use super::*;
     use synod_builtin::paxos::Synod;
-    use synod_core::run::{Recording, RunOutcome, RunSpec, run};
+    use synod_core::run::{Recording, RunSpec, run};
     use synod_scenario::plan::samples;
 
     fn storm(seed: u64, bug: Option<&str>) -> RunOutcome {
@@ -397,14 +394,7 @@ mod tests {
     }
 
     fn page(outcome: &RunOutcome, rows: usize) -> Page {
-        let seen = outcome.spacetime.as_deref().expect("it was recorded");
-        of_run(
-            &outcome.record,
-            &Involved::of_text(outcome.record.message()),
-            outcome.history.as_deref(),
-            seen,
-            rows,
-        )
+        of_run(outcome, rows).expect("it was recorded")
     }
 
     #[test]
@@ -460,20 +450,13 @@ mod tests {
             ));
             lines.push('\n');
         }
-        let outcome = storm(0, None);
-        let mut record = outcome.record.clone();
-        record.verdict = Verdict::Safety;
-        let seen = outcome.spacetime.as_deref().expect("it was recorded");
+        let mut outcome = storm(0, None);
+        outcome.record.verdict = Verdict::Safety;
+        outcome.history = Some(lines);
         for (named, operation) in [("k10", 3), ("k1", 1), ("k7", 1)] {
-            record.message = Some(format!("the history of key {named} is not linearizable"));
-            let page = of_run(
-                &record,
-                &Involved::of_text(record.message()),
-                Some(&lines),
-                seen,
-                100,
-            );
-            let failing = page.explanation.map(|why| why.operation);
+            outcome.record.message =
+                Some(format!("the history of key {named} is not linearizable"));
+            let failing = page(&outcome, 100).explanation.map(|why| why.operation);
             assert_eq!(failing, Some(operation), "{named}");
         }
     }

@@ -37,10 +37,7 @@ struct Spans {
 
 impl Spans {
     fn on(&mut self, row: &Row, fault_of: &dyn Fn(&Row) -> Option<FaultIdentity>) {
-        let at = EventPosition {
-            number: row.stamp.number,
-            time: row.stamp.time.0,
-        };
+        let at = super::rows::at(row.stamp);
         let lane = |node: &Node| vec![u16::from(node.0)];
         match &row.what {
             RowKind::Leads(node, ballot) => {

@@ -161,7 +161,7 @@ mod tests {
     }
 
     fn stall_at(rows: &[Row], operations: &[Operation], message: &str) -> Option<u64> {
-        let failure = Involved::of_text(message);
+        let failure = Involved::of_message("", message);
         find(rows.iter(), operations, &failure, event(END)).map(|stall| stall.at.number)
     }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use synod_builtin::paxos::Synod;
-use synod_check::reason::Involved;
 use synod_check::trace::event_log::Line;
 use synod_core::known_names::names;
 use synod_core::run::{Recording, RunOutcome, RunSpec, run};
@@ -49,14 +48,7 @@ fn recorded(scenario: &str, seed: u64) -> RunOutcome {
 }
 
 fn page(outcome: &RunOutcome, rows: usize) -> Page {
-    let seen = outcome.spacetime.as_deref().expect("it was recorded");
-    of_run(
-        &outcome.record,
-        &Involved::of_text(outcome.record.message()),
-        outcome.history.as_deref(),
-        seen,
-        rows,
-    )
+    of_run(outcome, rows).expect("it was recorded")
 }
 
 /// The lines of the event log, by event number.
@@ -147,24 +139,17 @@ expect = { value = { key = "other", is = "never" }, within = "1s" }
 
 #[test]
 fn a_window_keeps_the_deliveries_that_follow_it() {
-    let outcome = recorded(LOSSY, 0);
+    let mut outcome = recorded(LOSSY, 0);
     let whole = page(&outcome, usize::MAX);
     // A stale read early in the history centres the window there.
     let history = [("invoke", "null"), ("ok", "1")].map(|(kind, value)| {
         format!(r#"{{"process":0,"type":"{kind}","f":"read","key":"k","value":{value}}}"#)
     });
-    let mut record = outcome.record.clone();
-    record.verdict = synod_reports::record::Verdict::Safety;
-    let seen = outcome.spacetime.as_deref().expect("it was recorded");
+    outcome.history = Some(history.join("\n"));
+    outcome.record.verdict = synod_reports::record::Verdict::Safety;
     let mut late = 0;
     for rows in (20..200).step_by(10) {
-        let part = of_run(
-            &record,
-            &Involved::of_text(record.message()),
-            Some(&history.join("\n")),
-            seen,
-            rows,
-        );
+        let part = page(&outcome, rows);
         assert!(part.window.behind > 0);
         for message in part.messages.iter().filter(|it| it.sent.is_some()) {
             let full = whole.messages.iter().find(|it| it.sent == message.sent);

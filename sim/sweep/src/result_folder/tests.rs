@@ -3,7 +3,6 @@
 use super::*;
 use crate::lost_run;
 use crate::results::results;
-use crate::seeds::Seeds;
 use crate::test_support::{create_folder, info, read_results};
 
 #[cfg(unix)]
@@ -11,8 +10,7 @@ use crate::test_support::{create_folder, info, read_results};
 fn folder_never_mixes_results_of_two_sweeps() {
     let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
-    let [old, new] =
-        ["old", "new"].map(|name| info(&[name], Seeds { start: 0, end: 9 }, None, None));
+    let [old, new] = ["old", "new"].map(|name| info(&[name], 0..9));
     let mut first = create_folder(path, &old);
     let line = lost_run::line("old", 0, synod_check::verdict::CRASH, String::new());
     first
@@ -43,7 +41,7 @@ fn folder_never_mixes_results_of_two_sweeps() {
 
 #[test]
 fn tracking_key_keeps_its_released_wording() {
-    let mut info = info(&[], Seeds { start: 0, end: 9 }, None, None);
+    let mut info = info(&[], 0..9);
     info.settings.bug = Some("b".to_owned());
     info.settings.only = synod_check::checkers::filter::CheckFilter::only(["answers"]);
     info.settings.checks = Some(CheckScope::Client);
@@ -55,7 +53,7 @@ fn tracking_key_keeps_its_released_wording() {
 
 #[test]
 fn checks_that_lack_instrumentation_are_listed() {
-    let mut info = info(&["a"], Seeds { start: 0, end: 9 }, None, None);
+    let mut info = info(&["a"], 0..9);
     assert!(
         info.unavailable_checks().is_empty(),
         "the engine is fully instrumented"
@@ -86,7 +84,7 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
     };
     // The interrupted sweep left a gap: only seeds 0, 1 and 4 finished.
     let old = [all[0].clone(), all[1].clone(), all[4].clone()];
-    let info = info(&["a"], Seeds { start: 0, end: 6 }, None, None);
+    let info = info(&["a"], 0..6);
     drop(create_folder(path, &info));
     fs::write(path.join(RESULTS_FILE), text(&old)).expect("the write succeeds");
     let seeds = || {
@@ -126,7 +124,7 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
 fn a_users_own_index_page_is_kept_and_does_not_stop_a_sweep() {
     let place = tempfile::tempdir().expect("a temporary folder is available");
     let (path, index) = (place.path(), place.path().join("index.html"));
-    let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
+    let info = info(&["a"], 0..1);
     fs::write(&index, "mine").expect("the write succeeds");
     for _ in 0..2 {
         drop(create_folder(path, &info));

@@ -17,7 +17,6 @@ use synod_sweep::job::{JobReport, execute_one};
 use synod_sweep::overview::write_page;
 use synod_sweep::pool::Executor;
 use synod_sweep::scenario_source::SourceError;
-use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{Artifacts, Settings, Target};
 use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
 use synod_sweep::test_support::{NullListener, execution_options, info};
@@ -208,12 +207,12 @@ fn a_result_folder_groups_and_names_its_failures() {
         RunFailure::safety("progress", forked("r1 is alone".to_owned(), exit)),
         RunFailure::safety("always", name),
     ];
-    let info = info(&[&source.name], Seeds { start: 0, end: 3 }, None, None);
+    let info = info(&[&source.name], 0..3);
     let (path, interrupted) = (&temp.path().join("out"), AtomicBool::new(false));
     let options = execution_options(&info, &interrupted, Vec::new());
     let folder = &mut synod_sweep::test_support::create_folder(path, &info);
     let here = &mut Executor::Here(&mut source);
-    let summary = coordinator::sweep(&info, options, here, Some(folder), &mut NullListener).summary;
+    let summary = coordinator::sweep(&info, options, here, folder, &mut NullListener).summary;
     assert_eq!(duplicates(path, summary.failures.iter()).len(), 1);
     let title = &crate::triage::issues(path).unwrap()[1].title;
     assert_eq!(*title, format!("progress: {EXIT}"));
