@@ -258,10 +258,13 @@ mod tests {
     use synod_scenario::library::Library;
     use synod_scenario::value::Choice;
 
+    fn scenario(name: &str) -> Scenario {
+        let found = Library::standard(&names()).and_then(|library| library.get(name));
+        found.unwrap_or_else(|error| panic!("{error}"))
+    }
+
     fn why_not(name: &str, subject: &dyn Subject) -> Option<String> {
-        let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));
-        let scenario = library.get(name).unwrap_or_else(|error| panic!("{error}"));
-        why_inapplicable(subject, None, &scenario)
+        why_inapplicable(subject, None, &scenario(name))
     }
 
     #[test]
@@ -308,16 +311,12 @@ mod tests {
 
     #[test]
     fn scenarios_for_another_engine_are_skipped() {
-        let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));
         let [synods, generic, naive] = [
             "liveness/hung-disk-hands-over",
             "liveness/hung-disk",
             "negative/primary-copy-paused",
         ]
-        .map(|name| {
-            let scenario = library.get(name);
-            scenario.unwrap_or_else(|error| panic!("{error}"))
-        });
+        .map(scenario);
         let all = [synods.clone(), generic, naive.clone()];
         let others =
             |asked, default| Vec::from_iter(scenarios_for_other_engines(asked, default, &all));
@@ -335,9 +334,7 @@ mod tests {
 
     #[test]
     fn unknown_engine_option_makes_a_scenario_inapplicable() {
-        let mut scenario = Library::standard(&names())
-            .and_then(|library| library.get("smoke/healthy-3"))
-            .unwrap_or_else(|error| panic!("{error}"));
+        let mut scenario = scenario("smoke/healthy-3");
         let value = Choice(vec!["delta".to_owned()]);
         scenario.own.insert("snapshot".to_owned(), value);
         let why = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
@@ -363,9 +360,7 @@ mod tests {
         assert!(why("safety/weather-5").contains("`pairs` supports 2 to 4"));
         assert_eq!(why("safety/weather-3"), "");
         assert!(why("safety/stale-read").contains("need not be a quorum"));
-        let library = Library::standard(&names());
-        let own = library.and_then(|library| library.get("safety/stale-read"));
-        let mut own = own.unwrap_or_else(|error| panic!("{error}"));
+        let mut own = scenario("safety/stale-read");
         own.subject = Some("pairs".to_owned());
         assert_eq!(why_inapplicable(&Pairs, None, &own), None);
     }

@@ -156,13 +156,9 @@ fn on_one_line(lines: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
     use synod_builtin::paxos::Synod;
 
     use super::*;
-    use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial::TargetFailure;
-    use crate::shrink::trial_runner::WorkDone;
     use synod_core::known_names::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::form::Repro;
@@ -199,18 +195,7 @@ at = "4s"
             seed: 1,
             ..Repro::default()
         };
-        let mut case = TrialRunner {
-            spec,
-            goal: TargetFailure::of(&record).expect("there is a leader by then"),
-            repro_writer: ReproWriter::new(repro),
-            jobs: 1,
-            budget: u64::MAX,
-            halt: &|| false,
-            ground: None,
-            is_by_the_bug: false,
-            spent: WorkDone::default(),
-            tried: BTreeSet::new(),
-        };
+        let mut case = TrialRunner::of(spec, repro, u64::MAX);
         let found = test_entries(&mut case, &plan, &record);
         let of = |what: &str| {
             let cause = found.iter().find(|cause| cause.what.contains(what));

@@ -25,15 +25,11 @@ const LINES_MAX: usize = 24;
 impl ShrinkSearch<'_> {
     /// Replaces the network and disk settings by overrides, if a few of them suffice.
     pub(super) fn decisions(&mut self) {
-        let quiet = self
-            .case
-            .repro_writer
-            .minimal_file(&self.best)
-            .without(|(section, key)| {
-                section == "network"
-                    || (section == "disk"
-                        && !["capacity", "reserve", "at-budget"].contains(&key.as_str()))
-            });
+        let quiet = self.best_file().without(|(section, key)| {
+            section == "network"
+                || (section == "disk"
+                    && !["capacity", "reserve", "at-budget"].contains(&key.as_str()))
+        });
         let Some(quiet) = self.case.repro_writer.read(&quiet.text()) else {
             return;
         };
@@ -50,7 +46,7 @@ impl ShrinkSearch<'_> {
         let budget = self.case.budget;
         self.case.budget = budget.min(self.case.spent.events + budget / BUDGET_DIVISOR);
         self.silent = true;
-        if self.take(&[Plan { overrides, ..quiet }.into()]).is_some() {
+        if self.take([Plan { overrides, ..quiet }]).is_some() {
             let mut pieces = usize::MAX;
             while edits::entry_count(&self.best) < pieces && !self.case.should_stop() {
                 pieces = edits::entry_count(&self.best);
@@ -59,13 +55,7 @@ impl ShrinkSearch<'_> {
         }
         self.silent = false;
         self.case.budget = budget;
-        if self
-            .case
-            .repro_writer
-            .minimal_file(&self.best)
-            .entry_line_count()
-            > LINES_MAX
-        {
+        if self.best_file().entry_line_count() > LINES_MAX {
             (self.best, self.record) = before;
         }
     }

@@ -21,7 +21,7 @@ impl ShrinkSearch<'_> {
     pub fn labelled(&mut self) -> ReproFile {
         self.center_amounts();
         self.settings();
-        let mut brief = self.case.repro_writer.minimal_file(&self.best);
+        let mut brief = self.best_file();
         while let Some(smaller) = self.remove_one_entry(&brief) {
             brief = smaller;
         }
@@ -70,11 +70,8 @@ impl ShrinkSearch<'_> {
     /// Removes one fault, step or override if the run still fails without it, and returns the file.
     fn remove_one_entry(&mut self, brief: &ReproFile) -> Option<ReproFile> {
         let blocks = brief.blocks().into_iter();
-        let candidates: Vec<_> = blocks
-            .map(|block| brief.without_block(&block).into())
-            .collect();
-        self.take(&candidates)?;
-        Some(self.case.repro_writer.minimal_file(&self.best))
+        self.take(blocks.map(|block| brief.without_block(&block)))?;
+        Some(self.best_file())
     }
 
     fn needs(&mut self, without: &ReproFile) -> &'static str {
@@ -94,7 +91,7 @@ impl ShrinkSearch<'_> {
     /// small changes to the engine or to other amounts.
     fn center_amounts(&mut self) {
         let mut place = 0;
-        let mut brief = self.case.repro_writer.minimal_file(&self.best);
+        let mut brief = self.best_file();
         while !self.case.should_stop() {
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(place) else {
@@ -116,7 +113,7 @@ impl ShrinkSearch<'_> {
             {
                 (self.best, self.record) = (plan, trial.record);
                 (self.told)(&self.best, &self.case);
-                brief = self.case.repro_writer.minimal_file(&self.best);
+                brief = self.best_file();
             }
         }
     }

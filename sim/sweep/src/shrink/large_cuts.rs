@@ -27,15 +27,11 @@ impl ShrinkSearch<'_> {
             let seeds =
                 (CANDIDATES_PER_FAULT * self.best.nemesis.len()).div_ceil(cuts.len().max(1));
             let has_hit = (0..seeds as u64).any(|more| {
-                let reseeded = |cut: &Plan| {
-                    Plan {
-                        seed: cut.seed.saturating_add(more),
-                        ..cut.clone()
-                    }
-                    .into()
+                let reseeded = |cut: &Plan| Plan {
+                    seed: cut.seed.saturating_add(more),
+                    ..cut.clone()
                 };
-                self.take(&Vec::from_iter(cuts.iter().map(reseeded)))
-                    .is_some()
+                self.take(cuts.iter().map(reseeded)).is_some()
             });
             if !has_hit {
                 return;

@@ -24,11 +24,7 @@ impl ShrinkSearch<'_> {
             return;
         }
         let kinds = self.case.repro_writer.message_kinds();
-        let candidates: Vec<_> = replace_all_faults(&self.best, &kinds)
-            .into_iter()
-            .map(Into::into)
-            .collect();
-        self.take(&candidates);
+        self.take(replace_all_faults(&self.best, &kinds));
     }
 
     /// Tries to merge pairs of faults of the same kind.
@@ -141,12 +137,10 @@ fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shrink::repro_file::ReproWriter;
-    use crate::shrink::trial::TargetFailure;
-    use crate::shrink::trial_runner::{TrialRunner, WorkDone};
+    use crate::shrink::trial_runner::TrialRunner;
     use synod_builtin::paxos::Synod;
     use synod_core::known_names::names;
-    use synod_core::run::{RunSpec, run};
+    use synod_core::run::RunSpec;
     use synod_scenario::embedded;
     use synod_scenario::form::Repro;
     use synod_scenario::load::parse;
@@ -201,29 +195,17 @@ mod tests {
             bug: Some("backoff-never-resets".to_owned()),
             ..RunSpec::new(&Synod, plan.clone())
         };
-        let goal = TargetFailure::of(&run(&spec).record).expect("the run fails");
-        let repro_writer = ReproWriter::new(Repro {
+        let repro = Repro {
             scenario: NAME.to_owned(),
             seed: SEED,
             ..Repro::default()
-        });
-        let plans = replace_all_faults(&plan, &repro_writer.message_kinds());
+        };
+        let mut case = TrialRunner::of(spec, repro, u64::MAX);
+        let plans = replace_all_faults(&plan, &case.repro_writer.message_kinds());
         for plan in &plans {
             assert_eq!(plan.faults().count(), 1);
         }
         assert_eq!(plans[0].nemesis[0].at, plan.nemesis[0].at);
-        let mut case = TrialRunner {
-            spec,
-            goal,
-            repro_writer,
-            jobs: 1,
-            budget: u64::MAX,
-            halt: &|| false,
-            ground: None,
-            is_by_the_bug: false,
-            spent: WorkDone::default(),
-            tried: BTreeSet::new(),
-        };
         let candidates: Vec<_> = plans.into_iter().map(Into::into).collect();
         let hit = case
             .first_failing(&candidates)

@@ -31,7 +31,7 @@ pub struct ReproWriter {
 pub type SettingPath = (String, String);
 
 /// A reproducer file, split into lines that can be edited separately.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ReproFile {
     /// The lines of `format`, `title`, `why` and `[repro]`.
     pub head: Vec<String>,
@@ -44,11 +44,7 @@ pub struct ReproFile {
 impl ReproFile {
     /// Splits the TOML of a pinned plan.
     fn of(text: &str) -> Self {
-        let mut brief = Self {
-            head: Vec::new(),
-            settings: Vec::new(),
-            lists: Vec::new(),
-        };
+        let mut brief = Self::default();
         let mut section = String::new();
         for line in text.lines() {
             if line.starts_with("[[") || !brief.lists.is_empty() {
@@ -72,22 +68,11 @@ impl ReproFile {
         brief
     }
 
-    /// Returns a copy with only the settings that satisfy `kept`.
-    fn with(&self, kept: impl Fn(&SettingPath) -> bool) -> Self {
-        Self {
-            settings: self
-                .settings
-                .iter()
-                .filter(|(place, _)| kept(place))
-                .cloned()
-                .collect(),
-            ..self.clone()
-        }
-    }
-
     /// Returns a copy without the settings that satisfy `gone`.
     pub fn without(&self, gone: impl Fn(&SettingPath) -> bool) -> Self {
-        self.with(|place| !gone(place))
+        let mut left = self.clone();
+        left.settings.retain(|(place, _)| !gone(place));
+        left
     }
 
     /// Returns the range of each table in [`Self::lists`], including its trailing empty line.
@@ -257,7 +242,7 @@ impl ReproWriter {
         let mut kept: BTreeSet<SettingPath> = BTreeSet::new();
         kept.insert(("cluster".to_owned(), "replicas".to_owned()));
         loop {
-            let brief = whole.with(|place| kept.contains(place));
+            let brief = whole.without(|place| !kept.contains(place));
             let read = self.read(&brief.text());
             if read.as_ref() == Some(plan) {
                 return brief;

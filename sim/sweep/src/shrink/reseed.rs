@@ -16,18 +16,8 @@ const SEEDS: u64 = 32;
 impl ShrinkSearch<'_> {
     /// Removes entries and changes the seed, until the file is short or no candidate fails.
     pub(super) fn try_other_seeds(&mut self) {
-        while self
-            .case
-            .repro_writer
-            .minimal_file(&self.best)
-            .entry_line_count()
-            > SHORT_ENOUGH_LINES
-        {
-            let candidates: Vec<_> = under_other_seeds(&self.best)
-                .into_iter()
-                .map(Into::into)
-                .collect();
-            if self.take(&candidates).is_none() {
+        while self.best_file().entry_line_count() > SHORT_ENOUGH_LINES {
+            if self.take(under_other_seeds(&self.best)).is_none() {
                 return;
             }
         }

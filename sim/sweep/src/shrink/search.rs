@@ -220,7 +220,7 @@ fn must_keep(goal: &TargetFailure, (section, key): &SettingPath) -> bool {
 impl ShrinkSearch<'_> {
     /// Applies all passes until none makes progress. Returns `false` if the budget ran out first.
     pub(crate) fn run_passes(&mut self) -> bool {
-        self.take(&[edits::move_faults_to_nemesis(&self.best).into()]);
+        self.take([edits::move_faults_to_nemesis(&self.best)]);
         self.large_cuts();
         self.log_pass("large cuts");
         let is_done = loop {
@@ -251,8 +251,13 @@ impl ShrinkSearch<'_> {
         };
         self.descend(|plan, _| edits::without_hold(plan));
         let numbered = edits::numbered_by_position(&self.best);
-        self.take(&[numbered.into()]);
+        self.take([numbered]);
         is_done
+    }
+
+    /// Returns the minimal file of the best plan.
+    pub(super) fn best_file(&self) -> ReproFile {
+        self.case.repro_writer.minimal_file(&self.best)
     }
 
     /// Removes faults, steps, clients, operations, replicas and non-default settings.
@@ -265,7 +270,7 @@ impl ShrinkSearch<'_> {
             self.log_pass("entries");
             self.descend(|plan, _| edits::shorter_scripts(plan));
             self.log_pass("script");
-            self.take(&[edits::with_default_strategy(&self.best).into()]);
+            self.take([edits::with_default_strategy(&self.best)]);
             self.descend(|plan, _| edits::fewer_clients(plan));
             self.log_pass("clients");
             self.descend(|plan, _| edits::fewer_operations(plan));
@@ -300,8 +305,12 @@ impl ShrinkSearch<'_> {
     }
 
     /// Makes the first failing candidate the best plan, and returns its index.
-    pub(super) fn take(&mut self, candidates: &[Candidate]) -> Option<usize> {
-        let hit = self.case.first_failing(candidates)?;
+    pub(super) fn take(
+        &mut self,
+        candidates: impl IntoIterator<Item: Into<Candidate>>,
+    ) -> Option<usize> {
+        let candidates = Vec::from_iter(candidates.into_iter().map(Into::into));
+        let hit = self.case.first_failing(&candidates)?;
         (self.best, self.record) = (hit.plan, hit.record);
         if !self.silent {
             (self.told)(&self.best, &self.case);
@@ -317,16 +326,13 @@ impl ShrinkSearch<'_> {
     ) {
         let mut from = 0;
         while !self.case.should_stop() {
-            let mut all: Vec<Candidate> = make(&self.best, &self.case)
-                .into_iter()
-                .map(Into::into)
-                .collect();
+            let mut all = make(&self.best, &self.case);
             if all.is_empty() {
                 return;
             }
             let turned = from % all.len();
             all.rotate_left(turned);
-            match self.take(&all) {
+            match self.take(all) {
                 Some(place) => from = turned + place,
                 None => return,
             }
@@ -348,7 +354,7 @@ impl ShrinkSearch<'_> {
         let failed = just_after(&self.record);
         if failed < self.best.heal.at {
             let healed = edits::healed_at(&self.best, failed);
-            self.take(&[healed.into()]);
+            self.take([healed]);
         }
     }
 
@@ -359,10 +365,8 @@ impl ShrinkSearch<'_> {
             let mut from = 0;
             while from < edits::entry_count(&self.best) {
                 let starts = (from..edits::entry_count(&self.best)).step_by(size);
-                let candidates: Vec<Candidate> = starts
-                    .map(|start| edits::without(&self.best, &(start..start + size)).into())
-                    .collect();
-                match self.take(&candidates) {
+                let without = |start| edits::without(&self.best, &(start..start + size));
+                match self.take(Vec::from_iter(starts.map(without))) {
                     Some(place) => from += place * size,
                     None => break,
                 }
@@ -414,21 +418,19 @@ impl ShrinkSearch<'_> {
     fn amounts(&mut self) {
         let mut next = 0;
         // Deriving the file parses it once per setting, so that is repeated only after a change.
-        let mut brief = self.case.repro_writer.minimal_file(&self.best);
+        let mut brief = self.best_file();
         while !self.case.should_stop() {
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(next) else {
                 return;
             };
             let rounder = amount.rounder_values().into_iter();
-            let candidates: Vec<Candidate> = rounder
-                .map(|value| amount.set(&brief, value).into())
-                .collect();
+            let candidates = rounder.map(|value| amount.set(&brief, value));
             // After a hit, try to round the same amount further.
-            if self.take(&candidates).is_none() {
+            if self.take(candidates).is_none() {
                 next += 1;
             } else {
-                brief = self.case.repro_writer.minimal_file(&self.best);
+                brief = self.best_file();
             }
         }
     }

@@ -85,19 +85,9 @@ fn spec(plan: Plan, bug: Option<&str>) -> RunSpec {
     }
 }
 
-fn case(goal: TargetFailure, jobs: usize, budget: u64) -> TrialRunner<'static> {
-    TrialRunner {
-        spec: spec(plan(), Some(BUG)),
-        goal,
-        repro_writer: ReproWriter::new(repro(Some(BUG))),
-        jobs,
-        budget,
-        halt: &|| false,
-        ground: None,
-        is_by_the_bug: false,
-        spent: WorkDone::default(),
-        tried: BTreeSet::new(),
-    }
+fn case(jobs: usize, budget: u64) -> TrialRunner<'static> {
+    let case = TrialRunner::of(spec(plan(), Some(BUG)), repro(Some(BUG)), budget);
+    TrialRunner { jobs, ..case }
 }
 
 fn goal() -> TargetFailure {
@@ -107,7 +97,7 @@ fn goal() -> TargetFailure {
 
 fn shrunk(jobs: usize, budget: u64) -> (Shrunk, Vec<Plan>) {
     let mut better = Vec::new();
-    let shrunk = shrink(case(goal(), jobs, budget), &plan(), &mut |plan, _| {
+    let shrunk = shrink(case(jobs, budget), &plan(), &mut |plan, _| {
         better.push(plan.clone());
     });
     (shrunk.expect("the plan can be written"), better)
@@ -164,17 +154,12 @@ fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
 
 #[test]
 fn candidate_that_fails_another_check_is_rejected() {
-    let TargetFailure { class, check, site } = goal();
+    let TargetFailure { class, check, .. } = goal();
     let fails: [Candidate; 1] = [plan().into()];
     let hit = |class, check: &str| {
-        let goal = TargetFailure {
-            class,
-            check: check.to_owned(),
-            site: site.clone(),
-        };
-        case(goal, 1, u64::MAX)
-            .first_failing(&fails)
-            .map(|hit| hit.place)
+        let mut case = case(1, u64::MAX);
+        (case.goal.class, case.goal.check) = (class, check.to_owned());
+        case.first_failing(&fails).map(|hit| hit.place)
     };
     assert_eq!(hit(class, &check), Some(0));
     assert_eq!(hit(class, "agreement"), None);
@@ -206,13 +191,7 @@ fn violated_time_limit_is_not_shrunk() {
     plan.heal.first_answer_within = plan.heal.progress_within;
     let record = run(&spec(plan.clone(), None)).record;
     assert_eq!(record.check.as_deref(), Some("progress"), "{record:?}");
-    let mut case = case(
-        TargetFailure::of(&record).expect("the run fails"),
-        1,
-        1_000_000,
-    );
-    case.spec = spec(plan.clone(), None);
-    case.repro_writer = ReproWriter::new(repro(None));
+    let case = TrialRunner::of(spec(plan.clone(), None), repro(None), 1_000_000);
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let within = |plan: &Plan| plan.heal.progress_within;
     assert_eq!(within(&shrunk.plan), within(&plan), "{}", shrunk.file);
@@ -224,7 +203,7 @@ fn first_failing_candidate_wins_for_any_number_of_threads() {
     let quick = edits::healed_at(&plan(), Instant(3_500_000_000));
     let all: Vec<Candidate> = [fine, plan(), quick].map(Candidate::from).into();
     for jobs in 1..4 {
-        let mut case = case(goal(), jobs, u64::MAX);
+        let mut case = case(jobs, u64::MAX);
         let hit = case.first_failing(&all).expect("the second fails");
         assert_eq!((hit.place, case.spent.runs), (1, 2), "{jobs} jobs");
         // Candidates that were already tried are skipped.
@@ -298,13 +277,7 @@ fn operations_before_an_expectation_are_kept() {
     let record = run(&spec(plan.clone(), None)).record;
     let message = record.message.clone().unwrap_or_default();
     assert!(message.starts_with("step 4: expected"), "{message}");
-    let mut case = case(
-        TargetFailure::of(&record).expect("the run fails"),
-        1,
-        5_000_000,
-    );
-    case.spec = spec(plan.clone(), None);
-    case.repro_writer = ReproWriter::new(repro(None));
+    let case = TrialRunner::of(spec(plan.clone(), None), repro(None), 5_000_000);
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let left: Vec<&Verb> = shrunk.plan.script.iter().map(|step| &step.verb).collect();
     let rests_on = [&plan.script[0], &plan.script[2], &plan.script[3]];
@@ -322,18 +295,12 @@ fn shrunk_plan_still_passes_without_its_bug() {
         .expect(NAME);
     let scenario = parse(NAME, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, 2).without_lines();
-    let with = |bug| run(&spec(plan.clone(), bug)).record;
-    assert!(!with(None).verdict.is_failure());
-    let mut case = case(
-        TargetFailure::of(&with(Some(OTHER_BUG))).expect("the run fails"),
-        1,
-        2_000_000,
-    );
-    case.spec = spec(plan.clone(), Some(OTHER_BUG));
-    case.repro_writer = ReproWriter::new(Repro {
+    assert!(!run(&spec(plan.clone(), None)).record.verdict.is_failure());
+    let repro = Repro {
         seed: 1,
         ..repro(Some(OTHER_BUG))
-    });
+    };
+    let case = TrialRunner::of(spec(plan.clone(), Some(OTHER_BUG)), repro, 2_000_000);
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let fixed = run(&spec(shrunk.plan.clone(), None)).record;
     assert!(!fixed.verdict.is_failure(), "{}", shrunk.file);
@@ -375,17 +342,31 @@ fn failure_of_a_copy_shrinks_to_a_file_with_its_faults() {
     let mut specs = (0..400).map(|seed| spec(draw(&scenario, seed), bug));
     let failing = |spec: RunSpec| Some((TargetFailure::of(&run(&spec).record)?, spec));
     let (goal, original) = specs.find_map(failing).unwrap();
-    let case = TrialRunner {
-        spec: original.clone(),
-        repro_writer: ReproWriter::new(repro(bug)),
-        ..case(goal.clone(), 1, 400_000)
-    };
+    let case = TrialRunner::of(original.clone(), repro(bug), 400_000);
     let shrunk = shrink(case, &original.plan, &mut |_, _| ()).unwrap();
     assert!(shrunk.file.contains("power-loss = "), "{}", shrunk.file);
     assert!(shrunk.plan.workload.operations < 150, "{}", shrunk.file);
     let record = run(&spec(shrunk.plan, bug)).record;
     assert!(goal.is_met(&record), "{record:?}");
     assert!(!record.message.unwrap().contains("in a copy"));
+}
+
+impl TrialRunner<'static> {
+    /// Creates a runner with one thread, whose goal is the failure of `spec`.
+    pub(crate) fn of(spec: RunSpec, repro: Repro, budget: u64) -> Self {
+        Self {
+            goal: TargetFailure::of(&run(&spec).record).expect("the run fails"),
+            spec,
+            repro_writer: ReproWriter::new(repro),
+            jobs: 1,
+            budget,
+            halt: &|| false,
+            ground: None,
+            is_by_the_bug: false,
+            spent: WorkDone::default(),
+            tried: BTreeSet::new(),
+        }
+    }
 }
 
 /// These tests keep only the record of a run, so they read its failure from the message.

@@ -67,14 +67,12 @@ fn each_kind_decides_the_outcome_of_its_scenario_and_is_replayed() {
 
 /// Shrinks the failing `plan`, and checks that the reproducer fails in the same way.
 fn shrunk_file(plan: &Plan) -> String {
-    let spec = spec(plan.clone(), None);
-    let goal = TargetFailure::of(&run(&spec).record).expect("the run fails");
-    let (repro_writer, reader) = (writer(plan), writer(plan));
-    let case = TrialRunner {
-        spec,
-        repro_writer,
-        ..case(goal.clone(), 1, 1_000_000)
+    let repro = Repro {
+        scenario: plan.scenario.clone(),
+        ..repro(None)
     };
+    let case = TrialRunner::of(spec(plan.clone(), None), repro, 1_000_000);
+    let (goal, reader) = (case.goal.clone(), writer(plan));
     let shrunk = shrink(case, plan, &mut |_, _| ()).expect("the plan can be written");
     let replayed = reader.read(&shrunk.file).expect("the reproducer loads");
     assert!(goal.is_met(&run(&RunSpec::new(&Synod, replayed)).record));
