@@ -190,11 +190,7 @@ mod tests {
     fn row(bug: &str, checks: &[(&str, u64, u64)], faults: &[(&str, u64, u64)]) -> HuntRow {
         let card = HuntedBug {
             name: bug.to_owned(),
-            component: String::new(),
-            class: String::new(),
-            difficulty: String::new(),
-            behaviour: String::new(),
-            source: String::new(),
+            ..crate::hunt::tests::card()
         };
         let parts = |parts: &[(&str, u64, u64)]| {
             let part = |&(name, present, needed): &(&str, u64, u64)| {

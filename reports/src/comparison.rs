@@ -173,7 +173,7 @@ fn distance(one: &RunRecord, other: &RunRecord) -> f64 {
     let none = ServiceMetrics::default();
     let of = |record: &RunRecord| {
         let service = record.service.as_ref().unwrap_or(&none);
-        [service.costs.answered, service.longest_silence].map(|it| as_float(it + 1))
+        [service.costs.answered, service.longest_silence].map(|it| (it + 1) as f64)
     };
     let ratios = of(one)
         .into_iter()
@@ -227,15 +227,11 @@ impl SideTotals {
     }
 }
 
-const fn as_float(number: u64) -> f64 {
-    number as f64
-}
-
 impl Display for Comparison {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let [one, other] = &self.sides;
         writeln!(f, "A is {}, B is {}", one.name, other.name)?;
-        let share = as_float(self.parted) / as_float(self.runs.max(1)) * 1e6;
+        let share = self.parted as f64 / self.runs.max(1) as f64 * 1e6;
         writeln!(
             f,
             "client-visible results differ in {} of {} ({} per million); the outcome differs in {}",
@@ -256,17 +252,13 @@ impl Display for Comparison {
         }
         let width = 44;
         writeln!(f, "\n{:width$} {:>12} {:>12} {:>8}", "", "A", "B", "B / A")?;
-        let millis = |micros: u64| as_float(micros) / 1000.0;
+        let millis = |micros: u64| micros as f64 / 1000.0;
         for (name, a, b) in [
-            (
-                "runs that pass",
-                as_float(one.passed),
-                as_float(other.passed),
-            ),
+            ("runs that pass", one.passed as f64, other.passed as f64),
             (
                 "operations answered",
-                as_float(one.answered),
-                as_float(other.answered),
+                one.answered as f64,
+                other.answered as f64,
             ),
             (
                 "p50 latency of the median run (ms)",

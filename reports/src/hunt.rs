@@ -258,11 +258,11 @@ pub fn markdown(rows: &[HuntRow]) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::text::tests::assert_contains;
 
-    fn card() -> HuntedBug {
+    pub fn card() -> HuntedBug {
         let text = |text: &str| text.to_owned();
         HuntedBug {
             name: text("a-bug"),

@@ -246,7 +246,6 @@ pub(crate) fn summary(summary: &Summary, again: &ReplayCommand) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use crate::known::KnownFailure;
     use crate::line::tests::line;
     use crate::record::Verdict;
     use crate::summary::ResourceUsage;
@@ -277,14 +276,11 @@ mod tests {
         let mut summary = tally.finish(&BTreeMap::new(), cost, false);
         summary.failures[0].repro = Some("failures/x/repro.toml".to_owned());
         let mut known = summary.clone();
-        known.known = vec![KnownFailure {
-            fingerprint: known.failures[0].fingerprint.clone(),
-            scenarios: Vec::new(),
-            reason: "#7".to_owned(),
-            until: "2030-01-01".to_owned(),
-            runs: 2,
-            pattern: None,
-        }];
+        known.known = vec![crate::known::tests::known(
+            &known.failures[0].fingerprint,
+            &[],
+        )];
+        known.known[0].runs = 2;
         let again = super::ReplayCommand {
             program: "synod".to_owned(),
             folder: "'my results'".to_owned(),

@@ -11,7 +11,7 @@
 //! use synod_reports::line::ResultLine;
 //! use synod_reports::record::{RunRecord, Verdict};
 //! use synod_reports::summary::ResourceUsage;
-//! use synod_reports::verdict::Status;
+//! use synod_reports::verdict::{Status, SweepVerdict};
 //! use synod_reports::tally::Tally;
 //!
 //! let mut tally = Tally::new();
@@ -24,7 +24,8 @@
 //! assert_eq!(summary.ending(), Status::Failed);
 //! assert_eq!((summary.failures.len(), summary.failures[0].count), (1, 2));
 //!
-//! let markdown = synod_reports::markdown::summary(&summary, "the example");
+//! let verdict = SweepVerdict::of(&summary);
+//! let markdown = synod_reports::markdown::render(&summary, &verdict, "the example");
 //! assert!(markdown.starts_with("# Synod: failed"));
 //! ```
 //!

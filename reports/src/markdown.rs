@@ -19,11 +19,6 @@ const MESSAGE_MAX: usize = 200;
 const NOTE_MAX: usize = 300;
 
 /// Renders the summary. `title` describes the sweep and is plain text.
-pub fn summary(summary: &Summary, title: &str) -> String {
-    render(summary, &SweepVerdict::of(summary), title)
-}
-
-/// Like [`summary`], with the verdict given.
 pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String {
     let mut parts = vec![
         format!("# Synod: {}\n", verdict.status().name()),
@@ -130,13 +125,18 @@ fn clipped(text: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
+    use super::*;
     use crate::text::tests::{assert_contains, vacuity_of};
+
+    pub fn rendered(summary: &Summary, title: &str) -> String {
+        render(summary, &SweepVerdict::of(summary), title)
+    }
 
     #[test]
     fn summary_lists_failures() {
         let summary = crate::text::tests::example();
-        let text = super::summary(&summary, "the default suite, seeds 0..3");
+        let text = rendered(&summary, "the default suite, seeds 0..3");
         assert!(
             text.starts_with(
                 "# Synod: failed\n\n3 runs of the default suite, seeds 0..3: 2 pass, 1 safety.\n\n| class |"
@@ -156,7 +156,7 @@ mod tests {
         summary.failures = vec![summary.failures[0].clone(); 40];
         let missing = (0..40).map(|number| (format!("check {number}"), format!("input {number}")));
         summary.unavailable_checks = missing.collect();
-        let text = super::summary(&summary, "x");
+        let text = rendered(&summary, "x");
         assert!(text.lines().count() <= 25, "{text}");
         assert_contains(&text, "35 more failures");
         assert_contains(&text, "32 more notes");
@@ -188,7 +188,7 @@ mod tests {
         summary.without_failure.scenarios.insert(evil(), clean);
         let pairs = &mut summary.coverage.fault_pairs;
         pairs.insert(evil(), [(evil(), 0)].into());
-        let text = super::summary(&summary, &evil());
+        let text = rendered(&summary, &evil());
         for markup in ["<b>", "[link]", "\r", " | `x", "</b>"] {
             assert!(!text.contains(markup), "{markup}: {text}");
         }

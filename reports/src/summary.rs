@@ -360,19 +360,11 @@ pub(crate) struct SummaryFile<'a> {
 }
 
 impl Summary {
-    /// Serialises the summary as indented JSON with a trailing newline.
+    /// Serialises the summary and its `verdict` as indented JSON with a trailing newline.
     ///
     /// # Panics
     /// Never: a summary is plain data.
-    pub fn to_json(&self) -> String {
-        self.to_json_with(&SweepVerdict::of(self))
-    }
-
-    /// Like [`Self::to_json`], with the verdict given.
-    ///
-    /// # Panics
-    /// Never: a summary is plain data.
-    pub fn to_json_with(&self, verdict: &SweepVerdict) -> String {
+    pub fn to_json(&self, verdict: &SweepVerdict) -> String {
         let file = SummaryFile {
             summary: self,
             verdict: Some(verdict),

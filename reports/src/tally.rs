@@ -177,14 +177,7 @@ impl Tally {
 
     fn add_to_scenario(&mut self, line: &ResultLine) {
         let record = &line.record;
-        if !self.scenarios.contains_key(&record.scenario) {
-            self.scenarios
-                .insert(record.scenario.clone(), ScenarioTotals::default());
-        }
-        let totals = self
-            .scenarios
-            .get_mut(&record.scenario)
-            .expect("just inserted");
+        let totals = entry(&mut self.scenarios, &record.scenario);
         match totals.runs {
             0 => totals.undrawn.clone_from(&line.undrawn),
             _ => totals.undrawn.retain(|it| line.undrawn.contains(it)),
@@ -192,10 +185,7 @@ impl Tally {
         totals.runs += 1;
         totals.failed += u64::from(record.verdict.is_failure());
         if !BENIGN.contains(&record.verdict) {
-            *totals
-                .failures
-                .entry(record.fingerprint().to_owned())
-                .or_default() += 1;
+            *entry(&mut totals.failures, record.fingerprint()) += 1;
         }
         if let Some(occurred) = line.expected {
             *totals.expected.get_or_insert(0) += u64::from(occurred);

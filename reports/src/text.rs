@@ -17,12 +17,7 @@ use crate::table::{bytes, count, duration, grouped, rounded};
 use crate::verdict::{Status, SweepVerdict};
 
 /// Renders a sweep's result and failures in a few lines. `title` describes the sweep, such as "the
-/// default suite, seeds 0..2000".
-pub fn verdict(summary: &Summary, title: &str) -> String {
-    render(summary, &SweepVerdict::of(summary), title)
-}
-
-/// Like [`verdict`], with the verdict given. Its warnings are left to the caller.
+/// default suite, seeds 0..2000". The warnings of `verdict` are left to the caller.
 pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String {
     let mut lines = vec![format!(
         "{} of {title}: {}{}",
@@ -393,6 +388,10 @@ pub(crate) mod tests {
         assert!(text.contains(part), "{part:?} is not in:\n{text}");
     }
 
+    pub fn rendered(summary: &Summary, title: &str) -> String {
+        render(summary, &SweepVerdict::of(summary), title)
+    }
+
     #[test]
     fn summary_shows_failures_and_totals() {
         let mut summary = example();
@@ -407,7 +406,10 @@ pub(crate) mod tests {
 ",
             summary.failures[0].fingerprint, summary.digest
         );
-        assert_eq!(verdict(&summary, "the default suite, seeds 0..3"), expected);
+        assert_eq!(
+            rendered(&summary, "the default suite, seeds 0..3"),
+            expected
+        );
         let expected = "  150 messages delivered, 300 per CPU second; 6 audits; 4.50 s simulated
   0.250 s of wall time; peak memory 12.3 MB per process, 1.00 kB per run
   answered: put 27 of 30
@@ -420,13 +422,13 @@ pub(crate) mod tests {
 ";
         assert_eq!(totals(&summary), expected);
         let risk = "failure rate per run";
-        assert!(!verdict(&summary, "x").contains(risk), "a run failed");
+        assert!(!rendered(&summary, "x").contains(risk), "a run failed");
         summary.failures.clear();
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
-        assert!(verdict(&summary, "x").contains(risk));
+        assert!(rendered(&summary, "x").contains(risk));
         (summary.verdicts.pass, summary.verdicts.excused) = (0, 3);
         summary.residual_risk = 1.0;
-        assert!(!verdict(&summary, "x").contains(risk), "no run passed");
+        assert!(!rendered(&summary, "x").contains(risk), "no run passed");
     }
 
     #[test]
@@ -436,7 +438,7 @@ pub(crate) mod tests {
         summary.unavailable_checks = unavailable_checks
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .into();
-        let text = verdict(&summary, "x");
+        let text = rendered(&summary, "x");
         let line = "\n  not checked without a disk reader: reference-model\n  not checked without \
                     instrumentation events: agreement\n";
         assert_contains(&text, line);
@@ -469,7 +471,7 @@ pub(crate) mod tests {
     fn empty_sweep_reports_that_nothing_ran() {
         let nothing = Tally::new().finish(&BTreeMap::new(), ResourceUsage::default(), false);
         assert!(
-            verdict(&nothing, "the default suite")
+            rendered(&nothing, "the default suite")
                 .starts_with("0 runs of the default suite: nothing ran\n")
         );
     }

@@ -60,11 +60,6 @@ impl Issue {
     }
 }
 
-/// Returns the marker for a failure's fingerprint.
-pub fn marker(fingerprint: &str) -> String {
-    format!("synod-fingerprint: {fingerprint}")
-}
-
 /// Drafts an issue whose commands start with `program`. `shrunk` is a reproducer, with the flags that it needs.
 pub fn issue(
     program: &str,
@@ -84,7 +79,8 @@ pub fn issue(
         ..
     } = failure;
     let phrase = |text: &str| markdown_text(&shortened(text, PHRASE_MAX));
-    let (marker, scenario) = (marker(fingerprint), SCENARIOS.shown(scenario));
+    let marker = format!("synod-fingerprint: {fingerprint}");
+    let scenario = SCENARIOS.shown(scenario);
     let mut body = format!(
         "<!-- {marker} -->\n{} fails ({}) in {} of {} of {}, first {} seed {seed}:\n\n{}",
         code_span(&shortened(CHECKS.shown(check), CHECK_MAX)),

@@ -38,8 +38,8 @@ fn names(names: &[&str]) -> Vec<String> {
 fn reports(summary: &Summary) -> [String; 5] {
     let series = crate::overview::RunSeries::default();
     let reports = [
-        crate::text::verdict(summary, "a"),
-        crate::markdown::summary(summary, "a"),
+        crate::text::tests::rendered(summary, "a"),
+        crate::markdown::tests::rendered(summary, "a"),
         junit::summary(summary, &ReplayCommand::default()),
         crate::overview::Overview::new(summary, &series, "a").html(),
         crate::github::annotations(summary, &SweepVerdict::of(summary), |_| None).join("\n"),

@@ -1,7 +1,7 @@
 //! The sections about runs that did not pass.
 
 use super::Overview;
-use super::markup::{Limits, block, text};
+use super::markup::{Limits, block, collapsed, text};
 use crate::aliases::{CHECKS, SCENARIOS, run_name};
 use crate::summary::Failure;
 use crate::table::{count, grouped, rounded};
@@ -134,10 +134,8 @@ fn shrunk_run(file: &str) -> String {
         is_origin = *line == "[repro]" || (is_origin && !line.starts_with('['));
         !is_origin && !line.is_empty() && !line.starts_with("format =")
     });
-    format!(
-        "<details><summary>The shrunk run</summary>\n{}</details>\n",
-        block("steps", &Vec::from_iter(lines).join("\n"))
-    )
+    let steps = block("steps", &Vec::from_iter(lines).join("\n"));
+    collapsed("The shrunk run", &steps)
 }
 
 pub(super) fn excused(overview: &Overview<'_>, limits: Limits) -> String {

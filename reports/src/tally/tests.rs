@@ -88,9 +88,9 @@ fn inconclusive_runs_are_reported_but_are_not_failures() {
         panic!("{:?}", summary.undecided)
     };
     assert_eq!((undecided.seed, undecided.count), (7, 3));
-    let text = crate::text::verdict(&summary, "x");
+    let text = crate::text::tests::rendered(&summary, "x");
     assert!(text.contains("inconclusive `events` in 3 runs, first safety/x seed 7"));
-    assert!(crate::markdown::summary(&summary, "x").contains("safety/x seed 7"));
+    assert!(crate::markdown::tests::rendered(&summary, "x").contains("safety/x seed 7"));
 }
 
 #[test]
@@ -342,16 +342,17 @@ fn lost_run_is_a_failure_distinct_from_a_panic() {
         ("lost", 1)
     );
     let title = "the default suite";
-    let text = crate::text::verdict(&summary, title);
+    let text = crate::text::tests::rendered(&summary, title);
     assert_contains(&text, "1 pass, 1 lost\n  lost `hang` in 1 run");
-    let markdown = crate::markdown::summary(&summary, title);
+    let markdown = crate::markdown::tests::rendered(&summary, title);
     assert!(
         markdown.starts_with("# Synod: failed\n") && markdown.contains("| lost | hang | 1 |"),
         "{markdown}"
     );
     let junit = junit(&summary);
     assert_contains(&junit, r#"<failure type="hang""#);
-    let json: serde_json::Value = serde_json::from_str(&summary.to_json()).expect("is JSON");
+    let json = summary.to_json(&crate::verdict::SweepVerdict::of(&summary));
+    let json: serde_json::Value = serde_json::from_str(&json).expect("is JSON");
     assert_eq!(
         (&json["verdicts"]["lost"], &json["verdicts"]["panic"]),
         (&1.into(), &0.into())

@@ -73,7 +73,7 @@ pub(crate) fn run(
                     overview_file(&arguments.out).display()
                 ));
             }
-            Format::Json | Format::Jsonl => print(&summary.to_json_with(verdict)),
+            Format::Json | Format::Jsonl => print(&summary.to_json(verdict)),
         }
         print_reproduce_commands(&summary, &[], &info, &arguments.out);
     }))

@@ -663,7 +663,7 @@ fn show(
     global: &GlobalOptions,
 ) {
     match format {
-        Format::Json => print(&summary.to_json_with(verdict)),
+        Format::Json => print(&summary.to_json(verdict)),
         Format::Jsonl => {}
         Format::Human => {
             let title = info.title();

@@ -70,7 +70,7 @@ impl<'a> SweepReport<'a> {
     pub fn write_files(&mut self) {
         let (folder, summary) = (self.folder, self.summary);
         if self.is_finished {
-            self.write(SUMMARY_FILE, &summary.to_json_with(&self.verdict));
+            self.write(SUMMARY_FILE, &summary.to_json(&self.verdict));
             self.write(
                 MARKDOWN_FILE,
                 &markdown::render(summary, &self.verdict, &self.title),

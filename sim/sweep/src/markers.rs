@@ -81,6 +81,7 @@ mod tests {
     use synod_reports::overview::{Overview, RunSeries};
     use synod_reports::record::Verdict;
     use synod_reports::tally::Tally;
+    use synod_reports::verdict::SweepVerdict;
 
     use super::*;
 
@@ -102,7 +103,7 @@ mod tests {
             tally.add(&ResultLine::new(record));
         }
         let summary = tally.finish(&Default::default(), Default::default(), false);
-        let text = synod_reports::text::verdict(&summary, "a");
+        let text = synod_reports::text::render(&summary, &SweepVerdict::of(&summary), "a");
         assert!(text.contains("that no run reached: `dormant`\n"), "{text}");
         let page = Overview::new(&summary, &RunSeries::default(), "a").html();
         assert_eq!(page.matches("no run reached it").count(), 1);

@@ -22,7 +22,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::summary::{FORMAT, Failure, ResourceUsage, ScenarioRequirements, Summary};
 use synod_reports::table::count;
 use synod_reports::tally::Tally;
-use synod_reports::verdict::Reason;
+use synod_reports::verdict::{Reason, SweepVerdict};
 
 use crate::folder_error::{FolderError, FormatError};
 use crate::job::JobReport;
@@ -448,9 +448,10 @@ impl ResultFolder {
     /// Fails if a file cannot be written.
     pub fn finish(&mut self, summary: &Summary, title: &str) -> io::Result<()> {
         self.commit_results()?;
-        self.folder.write(SUMMARY_FILE, summary.to_json())?;
+        let verdict = SweepVerdict::of(summary);
+        self.folder.write(SUMMARY_FILE, summary.to_json(&verdict))?;
         self.folder.remove(measured_cost::FILE)?;
-        let markdown = synod_reports::markdown::summary(summary, title);
+        let markdown = synod_reports::markdown::render(summary, &verdict, title);
         self.folder.write(MARKDOWN_FILE, markdown)
     }
 }
