@@ -4,7 +4,7 @@ use crate::terminal::CommandError;
 use clap::{Args, Subcommand};
 use synod_adapter::catalog::default_subject;
 use synod_reports::table;
-use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
+use synod_sweep::injectable_bugs::{bugs, find_bug};
 use synod_sweep::scenario_source::find_subject;
 
 use crate::exit;
@@ -76,10 +76,9 @@ pub fn run(arguments: &BugsArgs) -> Result<u8, CommandError> {
                 &rows,
             ));
         }
-        Action::Show { name } => match cards.iter().find(|card| card.name == *name) {
-            None => return Err(CommandError::usage(unknown_bug_message(subject, name))),
-            Some(card) if format != Format::Human => print(&json_document(card, format)),
-            Some(card) => print(&format!(
+        Action::Show { name } => match find_bug(subject, name)? {
+            card if format != Format::Human => print(&json_document(&card, format)),
+            card => print(&format!(
                 "{}\n  {}\n  component   {}\n  class       {}\n  difficulty  {}\n  source      \
                  {}\n  inject with {} sweep --bug {}\n",
                 card.name,

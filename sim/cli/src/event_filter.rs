@@ -18,22 +18,22 @@ use crate::units;
 pub struct EventFilter {
     /// Show only events that involve this log slot
     #[arg(long, env = "SYNOD_SLOT", value_name = "N", value_parser = units::count::<u64>(..))]
-    slot: Option<u64>,
+    pub slot: Option<u64>,
     /// Show only operations on this key
     #[arg(long, env = "SYNOD_KEY", value_name = "KEY")]
-    key: Option<String>,
+    pub key: Option<String>,
     /// Show only events that involve this replica or client, such as r2 or c1
     #[arg(long, env = "SYNOD_NODE", value_name = "NAME")]
-    node: Option<String>,
+    pub node: Option<String>,
     /// Show only this kind of message, fault or replica action, such as accepted, pause or commits
     #[arg(long, env = "SYNOD_KIND", value_name = "KIND")]
-    kind: Option<String>,
+    pub kind: Option<String>,
     /// Show only events from this time or event number on, such as 1500ms or #4711
     #[arg(long, env = "SYNOD_FROM", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
-    from: Option<RunPoint>,
+    pub from: Option<RunPoint>,
     /// Show only events up to this time or event number, such as 2s or #4720
     #[arg(long, env = "SYNOD_UNTIL", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
-    until: Option<RunPoint>,
+    pub until: Option<RunPoint>,
 }
 
 /// A point in a run.
@@ -109,34 +109,6 @@ impl EventFilter {
             node: Some(node.to_owned()),
             ..Self::default()
         }
-    }
-
-    /// Returns a filter for the events from `from` on.
-    #[cfg(test)]
-    pub fn since(from: RunPoint) -> Self {
-        Self {
-            from: Some(from),
-            ..Self::default()
-        }
-    }
-
-    /// Returns the value of `--from`.
-    pub const fn from(&self) -> Option<RunPoint> {
-        self.from
-    }
-
-    /// Returns the value of `--slot`.
-    pub const fn slot(&self) -> Option<u64> {
-        self.slot
-    }
-
-    /// Returns the value of `--key`.
-    pub fn key(&self) -> Option<&str> {
-        self.key.as_deref()
-    }
-
-    pub(crate) fn node(&self) -> Option<&str> {
-        self.node.as_deref()
     }
 
     /// Returns whether any option is set.

@@ -100,11 +100,10 @@ pub(crate) fn run(
     arguments: &ExplainArgs,
     global: &GlobalOptions,
 ) -> Result<u8, CommandError> {
-    let FailingRun {
-        spec, goal, origin, ..
-    } = arguments
-        .which
-        .failing_run(invocation, &arguments.run, "explain")?;
+    let FailingRun { spec, goal, origin } =
+        arguments
+            .which
+            .failing_run(invocation, &arguments.run, "explain")?;
     let interrupted = terminal::interrupt_flag();
     let halt = || interrupted.load(Ordering::Relaxed);
     let budget = event_budget(arguments.budget, USUAL_BUDGET, spec.subject);
@@ -180,7 +179,7 @@ fn explain(
     on_stage("finding the closest passing run", case.spent.runs);
     let divergence = closest_passing_run(&spec, &log, &checkpoints, &causes);
     let focus = filter_for(&report.trace.involved(&record));
-    let slots = match (focus.slot(), focus.key()) {
+    let slots = match (focus.slot, &focus.key) {
         (Some(slot), _) => vec![slot],
         (None, Some(key)) => provenance::slots_of_key(&log, key, SLOTS_PER_KEY),
         (None, None) => Vec::new(),

@@ -19,10 +19,10 @@ const LINES: usize = 10;
 pub struct InspectOptions {
     /// Stop the event log at the first line that contains this text, and show the replica states there
     #[arg(long = "break", env = "SYNOD_BREAK", value_name = "TEXT")]
-    stop: Option<String>,
+    pub stop: Option<String>,
     /// Show the replica states at this time or after this event; with --from, show only the changes
     #[arg(long, env = "SYNOD_STATE", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
-    state: Option<RunPoint>,
+    pub state: Option<RunPoint>,
     /// Show where the event log diverges from that of another seed of the same scenario, or of a
     /// reproducer file
     #[arg(long, env = "SYNOD_DIFF", value_name = "SEED|REPRO")]
@@ -30,16 +30,6 @@ pub struct InspectOptions {
 }
 
 impl InspectOptions {
-    /// Returns whether `--break` is set, which prints the event log.
-    pub const fn has_break(&self) -> bool {
-        self.stop.is_some()
-    }
-
-    /// Returns whether `--state` is set, which prints replica states instead of the event log.
-    pub const fn has_state(&self) -> bool {
-        self.state.is_some()
-    }
-
     /// Returns the event log up to and including the line that `--break` selects.
     ///
     /// # Errors
@@ -84,7 +74,7 @@ impl InspectOptions {
         };
         let now = states(&lines);
         let since = narrow
-            .from()
+            .from
             .filter(|_| self.state.is_some())
             .map(|from| (from, states(&up_to(event_log, from))));
         match since {
@@ -277,7 +267,10 @@ mod tests {
         };
         let all = look("#2").states(&event_log(), &EventFilter::default());
         assert_eq!(all, "\nReplicas at #2:\n  r1 status up\n  r2 status up\n");
-        let since = |from: &str| EventFilter::since(parse_run_point(from).expect("a bound"));
+        let since = |from: &str| EventFilter {
+            from: Some(parse_run_point(from).expect("a bound")),
+            ..EventFilter::default()
+        };
         assert_eq!(
             look("4500us").states(&event_log(), &since("#3")),
             "\nChanges from #3 to 0.004500 s:\n  r1 last committed none -> 7\n  r2 has not \

@@ -224,10 +224,11 @@ pub(crate) fn run(
     }
     if arguments.debugger.gdb {
         let events = arguments.look.until_stop(&report.event_log)?;
-        let debugged =
-            arguments
-                .debugger
-                .debug(&spec_for("--gdb")?, &events, arguments.narrow.node())?;
+        let debugged = arguments.debugger.debug(
+            &spec_for("--gdb")?,
+            &events,
+            arguments.narrow.node.as_deref(),
+        )?;
         if debugged.digest != record.digest && runner_error.is_none() {
             return Ok(fail(
                 exit::NONDETERMINISTIC,
@@ -315,7 +316,7 @@ fn print_event_log(
             (&other.named, second),
             Line::eq,
         ));
-    } else if verbose > 0 || narrow.is_set() && !look.has_state() || look.has_break() {
+    } else if verbose > 0 || narrow.is_set() && look.state.is_none() || look.stop.is_some() {
         let mut lines = selected(&event_log, narrow, deepest).peekable();
         if lines.peek().is_none() && narrow.is_set() {
             warn(&narrow.no_match_warning(&event_log));

@@ -16,7 +16,7 @@ use synod_sweep::shrink::search::{Shrunk, is_shrunk_from, shrink};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::failure_summary::scenario_of;
-use crate::options::{Format, GlobalOptions, RunOptions, jobs};
+use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, CommandError, own_command, print, print_stderr, reproducer_arguments};
 use crate::{exit, interrupt, units};
@@ -84,11 +84,10 @@ pub(crate) fn run(
         // Which scenario it may replace is known only after the run.
         guard.reproducer("--out", out, |_| true)?;
     }
-    let FailingRun {
-        spec, goal, origin, ..
-    } = arguments
-        .which
-        .failing_run(invocation, &arguments.run, "shrink")?;
+    let FailingRun { spec, goal, origin } =
+        arguments
+            .which
+            .failing_run(invocation, &arguments.run, "shrink")?;
     let plan = spec.plan.clone();
     let file = output(&mut guard, arguments, &plan)?;
     let out = file.path();
@@ -136,10 +135,7 @@ pub(crate) fn run(
         Format::Human => print(&text(&plan, &shrunk, seconds)),
         Format::Json | Format::Jsonl => {
             let value = value(&plan, &shrunk, seconds, out);
-            print(
-                &(serde_json::to_string_pretty(&value).expect("a JSON value can be serialized")
-                    + "\n"),
-            );
+            print(&json_document(&value, Format::Json));
         }
     }
     print_stderr(&format!(

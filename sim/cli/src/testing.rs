@@ -158,13 +158,12 @@ impl<'a> Runner<'a> {
 
 fn run_scenario(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), CommandError> {
     let mut runner = Runner::load(settings)?;
-    let Selection { names, once, .. } = &runner.selection;
-    let mut names = names.iter().chain(once.iter().map(|(name, _)| name));
-    let (Some(scenario), None) = (names.next().cloned(), names.next()) else {
+    let [scenario] = runner.selection.all()[..] else {
         return Err(CommandError::usage(format!(
             "`{name}` must match exactly one scenario"
         )));
     };
+    let scenario = scenario.to_owned();
     let target = |seed| Target::Scenario(scenario.clone(), seed);
     let Some((target, status)) = runner.first_failure(seeds, target)? else {
         return Ok(());

@@ -283,11 +283,8 @@ impl Suspects {
         slots.truncate(SLOTS_MAX);
         Self {
             replica,
-            mentions,
             slots,
-            operations: Vec::new(),
-            is_about_result: false,
-            has_trigger: false,
+            ..Self::of_final_state(mentions)
         }
     }
 

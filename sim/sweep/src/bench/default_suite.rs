@@ -54,23 +54,15 @@ pub fn measure<'a>(
     };
     let median = |name: &str, unit: &str, value: fn(&RunRecord) -> u64| {
         each(name, unit, &|sample| {
-            Measurement::new(
-                "",
-                "",
-                &sample
-                    .records
-                    .iter()
-                    .map(|record| float(value(record)))
-                    .collect::<Vec<_>>(),
-            )
-            .median
+            let values = sample.records.iter().map(|record| value(record) as f64);
+            Measurement::new("", "", &Vec::from_iter(values)).median
         })
     };
     let share = |name: &str, holds: fn(&RunRecord) -> bool| {
         each(name, "% of the runs", &|sample| sample.share(holds))
     };
     let sum = |sample: &Sample, value: fn(&RunRecord) -> u64| {
-        float(sample.records.iter().map(value).sum())
+        sample.records.iter().map(value).sum::<u64>() as f64
     };
     Ok(vec![
         each("seeds of the mix", "seeds per CPU minute", &|sample| {
@@ -118,8 +110,8 @@ pub fn measure<'a>(
 
 impl Sample {
     fn share(&self, holds: impl Fn(&RunRecord) -> bool) -> f64 {
-        100.0 * float(self.records.iter().filter(|record| holds(record)).count() as u64)
-            / float(self.records.len().max(1) as u64)
+        100.0 * self.records.iter().filter(|record| holds(record)).count() as f64
+            / self.records.len().max(1) as f64
     }
 }
 
@@ -184,10 +176,6 @@ fn sample<'a>(
         });
     sample.cpu_seconds = spent.as_secs_f64().max(1e-9);
     Ok(sample)
-}
-
-const fn float(count: u64) -> f64 {
-    count as f64
 }
 
 #[cfg(test)]

@@ -117,7 +117,7 @@ pub fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
 /// each other until `messages` have been delivered.
 pub(crate) fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
     let (pinged, seconds) = timed(|| ping_benchmark::ping(seed, messages));
-    float(pinged.delivered) / seconds
+    pinged.delivered as f64 / seconds
 }
 
 /// Returns the delivered messages per CPU second of full runs, from plan generation to the final
@@ -142,7 +142,7 @@ pub(crate) fn full_run_message_rate(
         }
     };
     let (delivered, seconds) = timed(|| seeds.map(delivered).sum::<Result<u64, _>>());
-    Ok(float(delivered?) / seconds)
+    Ok(delivered? as f64 / seconds)
 }
 
 /// The checking that is enabled in the idle benchmark.
@@ -168,7 +168,7 @@ pub(crate) fn idle_speed(seed: u64, span: Span, watched: IdleChecking) -> f64 {
             timed(|| world.run_until(end))
         }
     };
-    float(span.0) / 1e9 / seconds
+    span.0 as f64 / 1e9 / seconds
 }
 
 /// Returns a fault-free plan with the message latencies of the ping benchmark.
@@ -273,10 +273,6 @@ fn world<O: Observer>(plan: Plan, probe: ProbeLevel, observer: O) -> World<O> {
 
 fn subject() -> &'static dyn Subject {
     catalog::find(default_subject()).expect("the catalog has the default subject")
-}
-
-const fn float(count: u64) -> f64 {
-    count as f64
 }
 
 #[cfg(test)]
