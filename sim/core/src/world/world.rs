@@ -258,7 +258,7 @@ impl<O: Observer> World<O> {
     }
 }
 
-/// The last-quorum audit, which the module `quorum_audit` describes.
+/// The last-quorum audit, which the module `run::audit::last_quorum` describes.
 impl<O: Observer> World<O> {
     /// Returns the minimal quorums that the system under test declares. If the membership can
     /// change, each includes a quorum of every configuration that still matters.
