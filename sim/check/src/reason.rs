@@ -164,6 +164,11 @@ impl FailureReason {
         fingerprint(check, &self.identity())
     }
 
+    /// Returns whether the fingerprint hashes the sentence itself.
+    pub(crate) fn is_its_own_identity(&self) -> bool {
+        self.identity() == self.to_string()
+    }
+
     /// Returns the text that the fingerprint hashes: the kind, and the identities of the causes. A
     /// kind that was released as a bare sentence is identified by that sentence.
     fn identity(&self) -> String {

@@ -2,9 +2,11 @@
 
 use synod_adapter::ids::Node;
 use synod_reports::fingerprint::fingerprint;
+use synod_reports::record::{RunRecord, Verdict};
 
 use super::*;
 use crate::checkers::signal::PackedBallot;
+use crate::verdict::RunFailure;
 
 crate::reasons! {
     conflicting_commit(slot: Slot, node: Replica, by: Replica) = "{by}, {node} differ in {slot}";
@@ -62,4 +64,20 @@ fn a_renamed_check_is_shown_by_its_new_name_and_hashed_by_its_old_one() {
     assert_eq!(reason.to_string(), "(reference-model): boom");
     let released = "the history was wrong before the audit began (ghost): boom";
     assert_eq!(fingerprint_of(&reason), fingerprint("agreement", released));
+}
+
+#[test]
+fn an_assertion_with_a_note_keeps_its_stored_fingerprint() {
+    let text = "contract EverySlotIsProposed: the leader of ballot 2.24.r2 recovers only 2 of the slots in 64..67 \
+                (engine/src/roles/proposer/phase1.rs:282)";
+    for (note, stored) in [
+        (None, "contract-96ba977c"),
+        (Some("in a copy".to_owned()), "contract-9a4a8dfb"),
+    ] {
+        let mut record = RunRecord::blank("a", 0, Verdict::Pass);
+        RunFailure::safety("contract", FailureReason::text(text))
+            .with_note(note)
+            .write_to(&mut record);
+        assert_eq!(record.fingerprint(), stored);
+    }
 }

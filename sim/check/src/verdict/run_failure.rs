@@ -1,7 +1,7 @@
 //! The failure that ends a run.
 
 use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
-use synod_reports::fingerprint::with_note;
+use synod_reports::fingerprint::{fingerprint, with_note};
 use synod_reports::record::{RunRecord, Verdict};
 
 use super::inconclusive::InconclusiveReason;
@@ -84,7 +84,12 @@ impl RunFailure {
         record.verdict = self.class;
         record.check = Some(self.check.to_owned());
         record.message = Some(self.message());
-        record.identify(self.reason.fingerprint(self.check));
+        // A note after a bare sentence hides the sentence's source location from the hash. Stored
+        // fingerprints depend on that.
+        record.identify(match self.reason.is_its_own_identity() {
+            true => fingerprint(self.check, record.message()),
+            false => self.reason.fingerprint(self.check),
+        });
     }
 }
 

@@ -41,7 +41,7 @@ const UNSUPPORTED: [(&[u8], &str); 6] = [
 ];
 
 const WIDE_TEXT: &str = "the file starts with zero bytes, as UTF-32 does, or UTF-16 without a byte order \
-    mark; convert it, such as with `iconv -f UTF-16LE -t UTF-8`";
+    mark; convert it with `iconv -f ENCODING -t UTF-8`, where ENCODING is UTF-16LE, UTF-16BE, UTF-32LE or UTF-32BE";
 
 type Bytes<'r> = Box<dyn BufRead + 'r>;
 
