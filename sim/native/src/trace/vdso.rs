@@ -22,8 +22,6 @@ const SYMBOLS: u64 = 0x200;
 const STRINGS: u64 = 0x280;
 const CODE: u64 = 0x300;
 
-const NAMES: &[u8] = b"\0__vdso_clock_gettime\0";
-
 /// `clock_gettime(edi, rsi)`. Each reading takes 50 ns. Once `readings_left` is used up, the function
 /// makes the system call, so that a thread which waits by reading the clock lets others run.
 #[rustfmt::skip]
@@ -55,12 +53,69 @@ const CLOCK_GETTIME: &[&[u8]] = &[
     &[0xc3],                                  //   ret
 ];
 
-/// Returns the vDSO: an ELF shared object with one symbol.
+/// The address of [`CLOCK_GETTIME`], which is the first function. It keeps `rsi` and `r8`.
+const READ_CLOCK: &[u8] = &(VDSO_PAGE + CODE).to_le_bytes();
+
+/// `gettimeofday(rdi, rsi)`. The time zone is UTC, and either argument may be null.
+#[rustfmt::skip]
+const GETTIMEOFDAY: &[&[u8]] = &[
+    &[0x31, 0xc0],                   //   xor eax, eax
+    &[0x48, 0x85, 0xf6],             //   test rsi, rsi
+    &[0x74, 0x03],                   //   jz time
+    &[0x48, 0x89, 0x06],             //   mov [rsi], rax
+    &[0x48, 0x85, 0xff],             // time: test rdi, rdi
+    &[0x74, 0x25],                   //   jz end
+    &[0x48, 0x89, 0xfe],             //   mov rsi, rdi
+    &[0x31, 0xff],                   //   xor edi, edi
+    &[0x48, 0xb8], READ_CLOCK,       //   mov rax, READ_CLOCK
+    &[0xff, 0xd0],                   //   call rax
+    &[0x48, 0x8b, 0x46, 0x08],       //   mov rax, [rsi + 8]
+    &[0x31, 0xd2],                   //   xor edx, edx
+    &[0xb9, 0xe8, 0x03, 0x00, 0x00], //   mov ecx, 1000
+    &[0x48, 0xf7, 0xf1],             //   div rcx
+    &[0x48, 0x89, 0x46, 0x08],       //   mov [rsi + 8], rax
+    &[0x31, 0xc0],                   //   xor eax, eax
+    &[0xc3],                         // end: ret
+];
+
+/// `time(rdi)`. The argument may be null.
+#[rustfmt::skip]
+const TIME: &[&[u8]] = &[
+    &[0x49, 0x89, 0xf8],       //   mov r8, rdi
+    &[0x50, 0x50],             //   twice: push rax
+    &[0x48, 0x89, 0xe6],       //   mov rsi, rsp
+    &[0x31, 0xff],             //   xor edi, edi
+    &[0x48, 0xb8], READ_CLOCK, //   mov rax, READ_CLOCK
+    &[0xff, 0xd0],             //   call rax
+    &[0x58, 0x59],             //   pop rax; pop rcx
+    &[0x4d, 0x85, 0xc0],       //   test r8, r8
+    &[0x74, 0x03],             //   jz end
+    &[0x49, 0x89, 0x00],       //   mov [r8], rax
+    &[0xc3],                   // end: ret
+];
+
+const FUNCTIONS: [(&str, &[&[u8]]); 3] = [
+    ("__vdso_clock_gettime", CLOCK_GETTIME),
+    ("__vdso_gettimeofday", GETTIMEOFDAY),
+    ("__vdso_time", TIME),
+];
+
+/// Returns the vDSO: an ELF shared object with the [`FUNCTIONS`].
 pub(super) fn image() -> Record {
     let (dt_hash, dt_strtab, dt_symtab, dt_strsz, dt_syment, dt_verdef) =
         (4, 5, 6, 10, 11, 0x6fff_fffc);
     let global_function = 0x12;
-    let code = CLOCK_GETTIME.concat();
+    // Symbol 0 and name 0 are empty.
+    let (mut symbols, mut names, mut code) = (Record::new().pad_to(24), vec![0], Vec::new());
+    for (name, instructions) in FUNCTIONS {
+        let body = instructions.concat();
+        symbols = symbols
+            .ints(&[names.len() as u32])
+            .shorts(&[global_function, 1])
+            .words(&[CODE + code.len() as u64, body.len() as u64]);
+        names.extend(name.bytes().chain([0]));
+        code.extend(body);
+    }
     Record::new()
         // The file header, and two program headers.
         .bytes(b"\x7fELF\x02\x01\x01")
@@ -78,24 +133,22 @@ pub(super) fn image() -> Record {
         .words(&[dt_hash, HASH, dt_strtab, STRINGS, dt_symtab, SYMBOLS])
         .words(&[
             dt_strsz,
-            NAMES.len() as u64,
+            names.len() as u64,
             dt_syment,
             24,
             dt_verdef,
             VERSIONS,
         ])
-        // One bucket, which holds symbol 1.
+        // One bucket, and the chain through the four symbols.
         .pad_to(HASH)
-        .ints(&[1, 2, 1, 0, 0])
+        .ints(&[1, 4, 1, 0, 2, 3, 0])
         // Go crashes without a version definition.
         .pad_to(VERSIONS)
         .shorts(&[1, 1])
-        .pad_to(SYMBOLS + 24)
-        .ints(&[1])
-        .shorts(&[global_function, 1])
-        .words(&[CODE, code.len() as u64])
+        .pad_to(SYMBOLS)
+        .bytes(&symbols)
         .pad_to(STRINGS)
-        .bytes(NAMES)
+        .bytes(&names)
         .pad_to(CODE)
         .bytes(&code)
         .pad_to(INJECTOR - VDSO_PAGE)
