@@ -21,6 +21,7 @@ use crate::server::Definition;
 use crate::server_log::Role;
 use crate::step::{MachineInput, Response, Stimulus};
 use crate::step_cache::Cursor;
+use crate::trace::TracingScope;
 use crate::{cpu_costs, stacks, status};
 
 /// All that determines a boot, apart from its stimuli.
@@ -44,6 +45,7 @@ impl Installation {
         machine: &mut Option<Rc<Machine>>,
         stimulus: &Stimulus,
     ) -> Result<Response, RunnerError> {
+        let _scope = TracingScope::open();
         let replica = self.server.placeholders(&self.installed, self.node);
         let mut own = match (stimulus, machine.take()) {
             (Stimulus::Step(_, MachineInput::Boot(entropy)), _) => {

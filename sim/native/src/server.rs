@@ -34,7 +34,7 @@ use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, KeyPaths, ServerFile, WireProtocol};
 use crate::server_log::{self, Role};
 use crate::status::{self, Watch};
-use crate::trace::cpu;
+use crate::trace::{TracingScope, cpu};
 use crate::{antithesis, cpu_costs, setup, transcript};
 
 /// The reason why a server cannot be tested.
@@ -353,7 +353,9 @@ impl Runner for &Definition {
     }
 
     fn watch_run(&self, name: String) -> Option<Box<dyn Any>> {
-        Some(Box::new(Watch::begin(name)))
+        // The program of a model may be started between two steps.
+        let scope = self.model.is_none().then(TracingScope::open);
+        Some(Box::new((Watch::begin(name), scope)))
     }
 
     fn running(&self) -> Vec<RunStatus> {

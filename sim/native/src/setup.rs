@@ -27,7 +27,7 @@ use crate::server::Definition;
 use crate::server_file::placeholders::{NEW_VERSION, Placeholders};
 use crate::server_file::{ServerFile, Template};
 use crate::server_log::{Role, ServerLog};
-use crate::trace::TracedPlatform;
+use crate::trace::{TracedPlatform, TracingScope};
 
 /// The simulated seconds for which a program may wait here, before `timeout-multiplier`. Its work does not count.
 const WAITING_SECONDS_MAX: u64 = 300;
@@ -334,6 +334,7 @@ fn run(
     seen: &mut Vec<Observation>,
     mut is_done: impl FnMut(&mut Kernel) -> bool,
 ) -> Result<Option<Exit>, RunnerError> {
+    let _scope = TracingScope::open();
     let mut assertions = AssertionReader::default();
     let mut end = kernel.now() + seconds * SECOND;
     loop {

@@ -19,7 +19,7 @@ use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler, text};
 use crate::machine::{SERVER_EPOCH, UPTIME};
 use crate::server_file::placeholders::find_program;
-use crate::trace::TracedPlatform;
+use crate::trace::{TracedPlatform, TracingScope};
 
 /// The time of every disk operation.
 const DISK_LATENCY: u64 = 50 * MICROSECOND;
@@ -71,6 +71,7 @@ impl Standalone {
         disk: &mut dyn ImmediateDisk,
         Streams(input, output, errors): Streams<'_>,
     ) -> (Ending, Vec<String>) {
+        let _scope = TracingScope::open();
         let mut gaps = Vec::new();
         let result = self.boot(disk, input).and_then(|(mut kernel, process)| {
             let result = self.drive(&mut kernel, process, disk, [output, errors]);

@@ -12,6 +12,7 @@ mod spin;
 #[expect(unsafe_code, reason = "tracing a process needs it")]
 mod sys;
 mod tracee;
+mod tracing_scope;
 mod vdso;
 mod vector_areas;
 
@@ -24,6 +25,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use self::affinity::CpuPin;
 use self::sys::SharedClock;
 use self::tracee::Tracee;
+pub(crate) use self::tracing_scope::TracingScope;
 use crate::error::RunnerError;
 use crate::kernel::platform::{AddressSpace, Clock, CopiedMemory, Platform, Program, Registers};
 

@@ -1,6 +1,7 @@
 //! The crate's only `unsafe` code: what a child does before `execve`, the register sets that `nix` does
-//! not wrap, the tracer's own `cpuid`, and the mapping of the shared clock.
+//! not wrap, the tracer's own `cpuid` and `rdtsc`, and the mapping of the shared clock.
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
@@ -148,9 +149,25 @@ pub(super) fn fault(pid: Pid) -> nix::Result<(i32, u64)> {
 /// The action that [`on_own_fault`] has replaced.
 static PREVIOUS_ACTION: OnceLock<nix::Result<SigAction>> = OnceLock::new();
 
+thread_local! {
+    /// Whether this thread has made `rdtsc` fault.
+    static RDTSC_FAULTS: Cell<bool> = const { Cell::new(false) };
+}
+
 fn control_cpuid(operation: u64, is_allowed: bool) -> i64 {
     // SAFETY: neither operation takes a pointer.
     unsafe { libc::syscall(libc::SYS_arch_prctl, operation, u64::from(is_allowed)) }
+}
+
+/// Installs [`on_own_fault`] once, and returns whether that has succeeded.
+fn handles_own_faults() -> bool {
+    let install = || {
+        let handler = SigHandler::Handler(on_own_fault);
+        let action = SigAction::new(handler, SaFlags::SA_ONSTACK, SigSet::empty());
+        // SAFETY: the handler only uses statics that need no initialisation, and makes system calls.
+        unsafe { sigaction(Signal::SIGSEGV, &action) }
+    };
+    PREVIOUS_ACTION.get_or_init(install).is_ok()
 }
 
 /// Makes `cpuid` fault in this thread as it does in its tracees, until the thread next executes it.
@@ -158,21 +175,39 @@ fn control_cpuid(operation: u64, is_allowed: bool) -> i64 {
 /// Linux otherwise writes an MSR at each switch between the two, which adds a quarter to the cost of a
 /// traced call in a virtual machine.
 pub(super) fn fault_on_cpuid() {
-    let action = SigAction::new(
-        SigHandler::Handler(on_own_fault),
-        SaFlags::SA_ONSTACK,
-        SigSet::empty(),
-    );
-    // SAFETY: the handler only reads an initialised static and makes system calls.
-    let install = || unsafe { sigaction(Signal::SIGSEGV, &action) };
-    if PREVIOUS_ACTION.get_or_init(install).is_ok() {
+    if handles_own_faults() {
         control_cpuid(ARCH_SET_CPUID, false);
     }
 }
 
-/// Lets the faulting instruction run again: first with `cpuid` allowed, and then under the previous action.
+/// Sets whether `rdtsc` faults in this thread, until the thread next executes it.
+pub(super) fn set_rdtsc_faults(faults: bool) {
+    if RDTSC_FAULTS.get() != faults && handles_own_faults() {
+        control_rdtsc(faults);
+    }
+}
+
+fn control_rdtsc(faults: bool) {
+    let mode = if faults {
+        libc::PR_TSC_SIGSEGV
+    } else {
+        libc::PR_TSC_ENABLE
+    };
+    RDTSC_FAULTS.set(faults);
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::prctl(libc::PR_SET_TSC, mode as u64) };
+}
+
+/// Lets the faulting instruction run again: with `rdtsc` allowed, then with `cpuid`, and then under the
+/// previous action.
 extern "C" fn on_own_fault(_: libc::c_int) {
-    if control_cpuid(ARCH_GET_CPUID, false) == 0 {
+    // A new thread inherits the setting, so only Linux knows it.
+    let mut mode: libc::c_int = 0;
+    // SAFETY: Linux writes one `int`.
+    unsafe { libc::prctl(libc::PR_GET_TSC, &raw mut mode) };
+    if mode == libc::PR_TSC_SIGSEGV {
+        control_rdtsc(false);
+    } else if control_cpuid(ARCH_GET_CPUID, false) == 0 {
         control_cpuid(ARCH_SET_CPUID, true);
     } else if let Some(Ok(previous)) = PREVIOUS_ACTION.get() {
         // SAFETY: this action was installed before.

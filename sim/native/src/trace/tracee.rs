@@ -272,6 +272,7 @@ impl Tracee {
         // Linux then skips the call at which the process has stopped.
         registers.orig_rax = u64::MAX;
         sys::set_registers(self.pid, registers)?;
+        super::tracing_scope::before_switch();
         let mut ticks = 0;
         let trap = loop {
             ptrace::cont(self.pid, None)?;
