@@ -6,8 +6,10 @@
 mod affinity;
 pub mod cpu;
 mod filter;
+mod first_stack;
 mod memory_copy;
 mod memory_use;
+mod placement;
 mod spin;
 #[expect(unsafe_code, reason = "tracing a process needs it")]
 mod sys;

@@ -1,5 +1,7 @@
 //! The `rt_sigframe` in which a thread's state waits while its signal handler runs.
 
+use std::ops::Range;
+
 use super::arguments::Address;
 use super::call::Outcome;
 use super::memory::{Memory, Record};
@@ -11,8 +13,21 @@ use super::tasks::{Thread, ThreadId};
 const RED_ZONE: u64 = 128;
 const DIRECTION_FLAG: u64 = 1 << 10;
 
-/// The `xsave` area up to the end of AVX-512. The frame has the same size on every host.
+/// The `xsave` area up to the end of AVX, which is all that the fixed CPU has.
+const AVX_END: usize = 832;
+/// The area up to the end of AVX-512, which code built for the host may use. The frame has this size on every host.
 const VECTOR_BYTES: usize = 2688;
+/// The field that tells which bits of MXCSR the CPU has.
+const MXCSR_MASK: Range<usize> = 28..32;
+/// The bytes that are reserved, or in which Linux describes the host's CPU.
+const HOST_FIELDS: Range<usize> = 416..512;
+/// The last x87 instruction and its operand, which only some CPUs always store.
+const X87_POINTERS: Range<usize> = 6..24;
+/// The lowest byte of the set of the parts that are in use, and its bits up to AVX and for AVX-512.
+const PARTS: usize = 512;
+const UP_TO_AVX: u8 = 0b111;
+const AVX_512: u8 = 0b1110_0000;
+const HEADER_END: usize = 576;
 
 // Positions in `ucontext`, in words.
 const STACK: usize = 2;
@@ -50,6 +65,21 @@ const fn saved(it: &mut Registers) -> [&mut u64; 18] {
     ]
 }
 
+/// Removes from an `xsave` area what depends on the host.
+fn of_fixed_cpu(mut area: Vec<u8>) -> Vec<u8> {
+    area.resize(VECTOR_BYTES, 0);
+    area[MXCSR_MASK].copy_from_slice(&0xffff_u32.to_le_bytes());
+    area[X87_POINTERS].fill(0);
+    area[HOST_FIELDS].fill(0);
+    area[PARTS + 1..HEADER_END].fill(0);
+    // CPUs differ in when they count a part as unused. Linux fills such a part with its initial values.
+    area[PARTS] = area[PARTS] & AVX_512 | UP_TO_AVX;
+    if area[PARTS] & AVX_512 == 0 {
+        area[AVX_END..].fill(0);
+    }
+    area
+}
+
 /// Saves the state of `thread` on its stack, and makes it call the handler of `action`.
 pub(super) fn push(
     memory: &Memory,
@@ -64,8 +94,7 @@ pub(super) fn push(
         [base, 0, size] if action.has(libc::SA_ONSTACK) => base.wrapping_add(size),
         _ => registers.rsp.wrapping_sub(RED_ZONE),
     };
-    let mut vectors = memory.vector_state(id)?;
-    vectors.resize(VECTOR_BYTES, 0);
+    let vectors = of_fixed_cpu(memory.vector_state(id)?);
     let vectors_at = top.wrapping_sub(vectors.len() as u64) & !63;
     memory.write(Address(vectors_at), &vectors)?;
 

@@ -1,11 +1,12 @@
 //! The seccomp filter of a tracee.
 //!
-//! Linux performs only the calls that manage the process's own memory, and those that the runner
+//! Linux performs only the calls that manage the process's own memory, except large mappings, and those that the runner
 //! injects. Every other call stops the process, or fails if it has no tracer.
 
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, BPF_W};
 use syscalls::Sysno;
 
+use super::placement::LARGE_BYTES;
 use crate::kernel::platform::Registers;
 
 /// The size of a `sock_filter`.
@@ -16,6 +17,9 @@ const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
 const ADDRESS: u32 = 8;
 const ARGUMENTS: u32 = 16;
+
+/// BPF has no such test, so this one is that for "at least", with its jumps swapped.
+const BELOW: u32 = libc::BPF_JGE;
 
 const X86_64: u32 = 0xc000_003e;
 
@@ -43,11 +47,17 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
         &[call(Sysno::madvise), third(libc::MADV_WIPEONFORK)],
         &[call(Sysno::madvise), third(libc::MADV_KEEPONFORK)],
     ];
-    let allocations: [&[(u32, u32, u32)]; 2] =
-        [&[call(Sysno::mremap)], &[call(Sysno::mmap), is_anonymous]];
+    let is_small = |index: u32| {
+        let at = ARGUMENTS + 8 * index;
+        [(at, BELOW, LARGE_BYTES as u32), (at + 4, BPF_JEQ, 0)]
+    };
+    let allocations: [&[(u32, u32, u32)]; 2] = [
+        &[&[call(Sysno::mremap)][..], &is_small(2)].concat(),
+        &[&[call(Sysno::mmap), is_anonymous][..], &is_small(1)].concat(),
+    ];
     let mut bytes = Vec::new();
-    let mut emit = |code: u32, skip_if_false: usize, operand: u32| {
-        bytes.extend([code as u8, 0, 0, skip_if_false as u8]);
+    let mut emit = |code: u32, [if_true, if_false]: [usize; 2], operand: u32| {
+        bytes.extend([code as u8, 0, if_true as u8, if_false as u8]);
         bytes.extend(operand.to_le_bytes());
     };
     for &rule in rules
@@ -56,16 +66,22 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     {
         let tests = [rule, &[(ARCHITECTURE, BPF_JEQ, X86_64)]].concat();
         for (index, (offset, test, operand)) in tests.iter().enumerate() {
-            emit(BPF_LD | BPF_W | BPF_ABS, 0, *offset);
-            emit(BPF_JMP | test, 2 * (tests.len() - index) - 1, *operand);
+            emit(BPF_LD | BPF_W | BPF_ABS, [0, 0], *offset);
+            let next_rule = 2 * (tests.len() - index) - 1;
+            let skips = if *test == BELOW {
+                [next_rule, 0]
+            } else {
+                [0, next_rule]
+            };
+            emit(BPF_JMP | test, skips, *operand);
         }
-        emit(BPF_RET, 0, libc::SECCOMP_RET_ALLOW);
+        emit(BPF_RET, [0, 0], libc::SECCOMP_RET_ALLOW);
     }
-    emit(BPF_RET, 0, libc::SECCOMP_RET_TRACE);
+    emit(BPF_RET, [0, 0], libc::SECCOMP_RET_TRACE);
     bytes
 }
 
-/// Returns the call at which a process has stopped, if only `stops_allocations` has made it stop.
+/// Returns the call at which a process has stopped, if only its size or `stops_allocations` has made it stop.
 pub(super) fn allocation(registers: &Registers) -> Option<Sysno> {
     let is_anonymous = registers.r10 & libc::MAP_ANONYMOUS as u64 != 0;
     Sysno::new(registers.orig_rax as usize)

@@ -22,12 +22,12 @@ use syscalls::Sysno;
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
-use super::{cpu, filter, memory_copy, memory_use, sys, vdso};
+use super::{cpu, filter, first_stack, memory_copy, memory_use, placement, sys, vdso};
 use crate::cpu_costs::Account;
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
 use crate::kernel::platform::{
-    AddressSpace, CopiedMemory, Image, Program, Region, Registers, SharedRegion, Trap, USER,
+    AddressSpace, CopiedMemory, Image, Program, Region, Registers, SharedRegion, Trap,
 };
 use crate::kernel::tasks::ThreadId;
 use crate::kernel::text::to_host;
@@ -46,7 +46,6 @@ const TICK: Duration = Duration::from_millis(10);
 const PLAIN_WAIT_TICKS: u32 = 16;
 const HIDDEN_TRAPS_MAX: usize = 1_000_000;
 const CPUID: [u8; 2] = [0x0f, 0xa2];
-const AT_MINSIGSTKSZ: u64 = 51;
 const DATA: u64 = (libc::PROT_READ | libc::PROT_WRITE) as u64;
 const PRIVATE: u64 = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED) as u64;
 
@@ -102,16 +101,17 @@ impl Tracee {
             | Options::PTRACE_O_TRACESECCOMP
             | Options::PTRACE_O_TRACEFORK;
         ptrace::setoptions(tracee.pid, options)?;
-        let registers = sys::registers(tracee.pid)?;
+        let mut registers = sys::registers(tracee.pid)?;
         if registers.cs != LONG_MODE {
             return Err(RunnerError::Unsupported("32-bit code".to_owned()));
         }
         tracee.add_pages(&registers)?;
+        tracee.remove_host_pages()?;
         tracee.image = Image {
             executable: std::fs::read_link(format!("/proc/{}/exe", tracee.pid))?
                 .display()
                 .to_string(),
-            auxiliary_vector: tracee.rewrite_auxiliary_vector(registers.rsp, random)?,
+            auxiliary_vector: first_stack::rewrite(&tracee, &mut registers.rsp, random)?,
         };
         status::on_program_start(tracee.program());
         if cpu::is_fixed() {
@@ -177,37 +177,20 @@ impl Tracee {
         Ok(ptrace::write(self.pid, entry, original)?)
     }
 
-    /// Replaces the vDSO, the user, the CPU and the random bytes that Linux has put on the new `stack`.
-    fn rewrite_auxiliary_vector(
-        &self,
-        stack: u64,
-        random: [u8; 16],
-    ) -> Result<Vec<u8>, RunnerError> {
-        let word = |at: u64| ptrace::read(self.pid, at as ptrace::AddressType).map(|it| it as u64);
-        // The stack has `argc`, the arguments, a null, the environment, a null, and then the vector.
-        let mut end_of_environment = stack + 8 * (word(stack)? + 2);
-        while word(end_of_environment)? != 0 {
-            end_of_environment += 8;
+    /// Unmaps the vDSO of the host and its data, whose sizes would move all later mappings.
+    fn remove_host_pages(&self) -> Result<(), RunnerError> {
+        let areas = memory_use::areas(self.pid, "maps")?;
+        for area in areas
+            .iter()
+            .filter(|it| it.name == "[vdso]" || it.name.starts_with("[vvar"))
+        {
+            // A host that seals these pages refuses, and its runs then have addresses of their own.
+            _ = self.inject(
+                Sysno::munmap,
+                [area.addresses.start, area.length(), 0, 0, 0, 0],
+            )?;
         }
-        let (start, mut vector) = (end_of_environment + 8, Record::new());
-        for at in (start..).step_by(16) {
-            let (key, mut value) = (word(at)?, word(at + 8)?);
-            match key {
-                libc::AT_SYSINFO_EHDR => value = VDSO_PAGE,
-                libc::AT_UID..=libc::AT_EGID => value = USER.into(),
-                libc::AT_HWCAP => value = cpu::cpuid(1, 0)[3].into(),
-                libc::AT_HWCAP2 => value = 0,
-                AT_MINSIGSTKSZ => value = PAGE,
-                libc::AT_RANDOM => self.write(value, &random)?,
-                _ => {}
-            }
-            vector = vector.words(&[key, value]);
-            if key == libc::AT_NULL {
-                break;
-            }
-        }
-        self.write(start, &vector)?;
-        Ok(vector.to_vec())
+        Ok(())
     }
 
     fn install_filter(&self) -> Result<(), RunnerError> {
@@ -414,13 +397,53 @@ impl Tracee {
         number: Sysno,
         arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError> {
-        let result = self.inject(number, arguments)?;
+        let result = match number {
+            Sysno::mmap if arguments[1] >= placement::LARGE_BYTES => self.map_large(arguments)?,
+            Sysno::mremap if arguments[2] >= placement::LARGE_BYTES => {
+                self.remap_large(arguments)?
+            }
+            _ => self.inject(number, arguments)?,
+        };
         let limit = (result == Err(Errno::ENOMEM))
             .then(memory_use::address_space_limit)
             .flatten();
         limit.map_or(Ok(result), |bytes| {
             Err(RunnerError::AddressSpaceLimit(bytes))
         })
+    }
+
+    fn free_address(&self, hint: u64, length: u64) -> io::Result<Option<u64>> {
+        let areas = memory_use::areas(self.pid, "maps")?;
+        let taken = Vec::from_iter(areas.into_iter().map(|it| it.addresses));
+        Ok(placement::choose(&taken, hint, length))
+    }
+
+    fn map_large(&self, mut arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+        let [hint, length, _, flags, ..] = &mut arguments;
+        *flags |= libc::MAP_NORESERVE as u64;
+        // Linux takes a hint that is free, and refuses a length for which no address is.
+        if *flags as i32 & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) == 0 {
+            *hint = self.free_address(*hint, *length)?.unwrap_or(0);
+        }
+        self.inject(Sysno::mmap, arguments)
+    }
+
+    fn remap_large(&self, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+        let [address, old_length, length, flags, ..] = arguments;
+        if flags != libc::MREMAP_MAYMOVE as u64 {
+            return self.inject(Sysno::mremap, arguments);
+        }
+        let in_place = self.inject(Sysno::mremap, [address, old_length, length, 0, 0, 0])?;
+        if in_place == Err(Errno::ENOMEM)
+            && let Some(target) = self.free_address(0, length)?
+        {
+            let flags = flags | libc::MREMAP_FIXED as u64;
+            return self.inject(
+                Sysno::mremap,
+                [address, old_length, length, flags, target, 0],
+            );
+        }
+        Ok(in_place)
     }
 
     fn wait(&self) -> Result<WaitStatus, RunnerError> {
