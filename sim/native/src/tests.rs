@@ -8,6 +8,7 @@
 
 mod call_sequences;
 mod ext4;
+mod host_independence;
 mod interfaces;
 mod manual;
 mod programs;
@@ -179,9 +180,9 @@ fn blocking_calls_give_the_results_of_linux() {
 #[test]
 fn the_cpu_is_fixed_or_its_difference_is_named() {
     let seen = emulated_results(&program("cpu"));
-    match cpu::caveat() {
-        None => assert_eq!(seen, ["avx2: true, rdrand: false, rdseed: false"]),
-        Some(_) => assert_eq!(seen, results_on_linux(&program("cpu"))),
+    match cpu::is_fixed() {
+        true => assert_eq!(seen, ["avx2: true, rdrand: false, rdseed: false"]),
+        false => assert_eq!(seen, results_on_linux(&program("cpu"))),
     }
 }
 

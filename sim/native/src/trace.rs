@@ -7,6 +7,8 @@ mod affinity;
 pub mod cpu;
 mod filter;
 mod first_stack;
+mod functions;
+mod host_instructions;
 mod memory_copy;
 mod memory_use;
 mod placement;

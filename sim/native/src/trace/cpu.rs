@@ -22,9 +22,13 @@ const BASIC_ECX: Features = &[
     (23, "popcnt"), (25, "aes"), (26, "xsave"), (28, "avx"), (29, "f16c"),
 ];
 const STRUCTURED_EBX: Features = &[(3, "bmi1"), (5, "avx2"), (8, "bmi2"), (19, "adx")];
-const XSAVE_EAX: Features = &[(0, "xsaveopt"), (1, "xsavec")];
-const EXTENDED_ECX: Features = &[(0, "lahf_lm"), (5, "abm"), (8, "3dnowprefetch")];
+/// The layout of `xsavec` depends on the host, so the CPU lacks it.
+const XSAVE_EAX: Features = &[(0, "xsaveopt")];
+const EXTENDED_ECX: Features = &[(0, "lahf_lm"), (5, "abm")];
 const EXTENDED_EDX: Features = &[(11, "syscall"), (20, "nx"), (27, "rdtscp"), (29, "lm")];
+
+/// The enabled parts of the vector state: x87, SSE and AVX.
+pub(super) const VECTOR_PARTS: u32 = 0b111;
 
 const OS_XSAVE: u32 = 1 << 27;
 /// Fast `rep movsb` is only a hint, so the host need not have it.
@@ -70,10 +74,7 @@ static HOST: LazyLock<HostCpu> = LazyLock::new(|| {
             field("model")
         ),
         flags: field("flags").to_owned(),
-        missing: flags()
-            .chain(["cpuid_fault"])
-            .filter(|flag| !present.contains(flag))
-            .collect(),
+        missing: flags().filter(|flag| !present.contains(flag)).collect(),
     }
 });
 
@@ -100,16 +101,28 @@ pub(crate) fn is_fixed() -> bool {
     HOST.missing.is_empty()
 }
 
+/// Returns whether Linux can make every `cpuid` fault, and not only those that the runner finds in files.
+pub(super) fn has_cpuid_faults() -> bool {
+    HOST.flags.split(' ').any(|flag| flag == "cpuid_fault")
+}
+
 /// Returns the name of the CPU that programs see.
 pub(crate) fn model() -> &'static str {
     if is_fixed() { NAME } else { &HOST.model }
 }
 
-/// Says what differs if that is the host's.
+/// Says where programs see the host's CPU, unless that is nowhere.
 pub(crate) fn caveat() -> Option<String> {
-    (!is_fixed()).then(|| format!(
-        "this CPU lacks `{}`, so programs see it in place of Synod's fixed CPU; one that uses RDRAND does not \
-         repeat, and a failure may replay only on this model", HOST.missing.join("`, `")))
+    if !is_fixed() {
+        let missing = HOST.missing.join("`, `");
+        return Some(format!(
+            "this CPU lacks `{missing}`, so programs see it in place of Synod's fixed CPU; one that uses RDRAND does not \
+             repeat, and a failure may replay only on this model"
+        ));
+    }
+    let caveat = "this CPU lacks `cpuid_fault`, so generated code, such as Java's, and code without unwind \
+                  information see it in place of Synod's fixed CPU; a failure of such a program may replay only on this model";
+    (!has_cpuid_faults()).then(|| caveat.to_owned())
 }
 
 pub(super) fn info() -> String {
@@ -156,7 +169,7 @@ pub(super) fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
         (7, 0) => [0, bits(STRUCTURED_EBX) | ERMS, 0, 0],
         // One thread, in one core.
         (0xb, 0 | 1) => [0, 1, (subleaf + 1) << 8 | subleaf, 0],
-        (0xd, 0) => [0b111, XSAVE_BYTES, XSAVE_BYTES, 0],
+        (0xd, 0) => [VECTOR_PARTS, XSAVE_BYTES, XSAVE_BYTES, 0],
         (0xd, 1) => [bits(XSAVE_EAX), XSAVE_BYTES, 0, 0],
         (0xd, _) => XSAVE_PARTS
             .iter()

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -18,11 +18,14 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::time::clock_getcpuclockid;
 use nix::unistd::Pid;
 use syscalls::Sysno;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
-use super::{cpu, filter, first_stack, memory_copy, memory_use, placement, sys, vdso};
+use super::{
+    cpu, filter, first_stack, host_instructions, memory_copy, memory_use, placement, sys, vdso,
+};
 use crate::cpu_costs::Account;
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
@@ -45,7 +48,6 @@ const TICK: Duration = Duration::from_millis(10);
 /// From this tick on, the runner looks for a loop that it does not know. That takes tens of milliseconds.
 const PLAIN_WAIT_TICKS: u32 = 16;
 const HIDDEN_TRAPS_MAX: usize = 1_000_000;
-const CPUID: [u8; 2] = [0x0f, 0xa2];
 const DATA: u64 = (libc::PROT_READ | libc::PROT_WRITE) as u64;
 const PRIVATE: u64 = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED) as u64;
 
@@ -66,6 +68,8 @@ pub(super) struct Tracee {
     injector: Registers,
     spin_limit: Duration,
     vectors: RefCell<VectorAreas>,
+    /// The state from which `rdrand` draws.
+    random: Cell<u64>,
     cpu_time: Account,
 }
 
@@ -106,7 +110,8 @@ impl Tracee {
             return Err(RunnerError::Unsupported("32-bit code".to_owned()));
         }
         tracee.add_pages(&registers)?;
-        tracee.remove_host_pages()?;
+        tracee.prepare_areas()?;
+        tracee.random.set(xxh3_64(&random));
         tracee.image = Image {
             executable: std::fs::read_link(format!("/proc/{}/exe", tracee.pid))?
                 .display()
@@ -114,7 +119,7 @@ impl Tracee {
             auxiliary_vector: first_stack::rewrite(&tracee, &mut registers.rsp, random)?,
         };
         status::on_program_start(tracee.program());
-        if cpu::is_fixed() {
+        if cpu::is_fixed() && cpu::has_cpuid_faults() {
             tracee.inject(Sysno::arch_prctl, [sys::ARCH_SET_CPUID, 0, 0, 0, 0, 0])??;
             sys::fault_on_cpuid();
         }
@@ -129,6 +134,7 @@ impl Tracee {
         let pid = self.inject(Sysno::clone, [flags, 0, 0, 0, 0, 0])??;
         let mut child = Self::adopt(Pid::from_raw(pid as i32), self.spin_limit)?;
         (child.image, child.injector) = (self.image.clone(), self.injector);
+        child.random = self.random.clone();
         child.start_cpu_timer()?;
         Ok(child)
     }
@@ -151,6 +157,7 @@ impl Tracee {
             injector: Registers::default(),
             spin_limit,
             vectors: RefCell::default(),
+            random: Cell::new(0),
             cpu_time: Account::new(),
         };
         tracee.wait()?;
@@ -177,18 +184,49 @@ impl Tracee {
         Ok(ptrace::write(self.pid, entry, original)?)
     }
 
-    /// Unmaps the vDSO of the host and its data, whose sizes would move all later mappings.
-    fn remove_host_pages(&self) -> Result<(), RunnerError> {
-        let areas = memory_use::areas(self.pid, "maps")?;
-        for area in areas
+    /// Replaces the host's instructions in the program and its loader. Unmaps the host's vDSO and its data,
+    /// whose sizes would move all later mappings.
+    fn prepare_areas(&self) -> Result<(), RunnerError> {
+        for area in memory_use::areas(self.pid, "maps")? {
+            if area.name == "[vdso]" || area.name.starts_with("[vvar") {
+                // A host that seals these pages refuses, and its runs then have addresses of their own.
+                _ = self.inject(
+                    Sysno::munmap,
+                    [area.addresses.start, area.length(), 0, 0, 0, 0],
+                )?;
+            } else if area.access.contains('x')
+                && (area.object.is_some() || area.name.starts_with('/'))
+            {
+                // Only the program can be a file in memory.
+                let path = area
+                    .object
+                    .map_or(area.name, |_| format!("/proc/{}/exe", self.pid));
+                self.replace_instructions(
+                    &File::open(to_host(&path))?,
+                    area.addresses,
+                    area.offset,
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the [`host_instructions`] fault in the private mapping of `file` from `offset` on.
+    fn replace_instructions(
+        &self,
+        file: &File,
+        addresses: Range<u64>,
+        offset: u64,
+    ) -> Result<(), RunnerError> {
+        if !cpu::is_fixed() {
+            return Ok(());
+        }
+        let sites = host_instructions::sites_in(file)?;
+        let mapped = sites
             .iter()
-            .filter(|it| it.name == "[vdso]" || it.name.starts_with("[vvar"))
-        {
-            // A host that seals these pages refuses, and its runs then have addresses of their own.
-            _ = self.inject(
-                Sysno::munmap,
-                [area.addresses.start, area.length(), 0, 0, 0, 0],
-            )?;
+            .filter_map(|site| Some(addresses.start + site.checked_sub(offset)?));
+        for address in mapped.filter(|it| addresses.contains(it)) {
+            self.patch(address, host_instructions::INVALID)?;
         }
         Ok(())
     }
@@ -367,7 +405,6 @@ impl Tracee {
 
     /// Handles a trap that only some hosts cause, and that the kernel therefore must not see.
     fn handle_hidden(&self, trap: Trap, registers: &mut Registers) -> Result<bool, RunnerError> {
-        let mut code = [0; 2];
         match (trap, filter::allocation(registers)) {
             (Trap::Call, Some(number)) => {
                 registers.rax = self
@@ -376,15 +413,23 @@ impl Tracee {
             }
             (
                 Trap::Fault {
+                    signal: libc::SIGILL,
+                    ..
+                }
+                | Trap::Fault {
                     signal: libc::SIGSEGV,
                     code: libc::SI_KERNEL,
                     ..
                 },
                 _,
-            ) if self.read(registers.rip, &mut code).is_ok() && code == CPUID => {
-                [registers.rax, registers.rbx, registers.rcx, registers.rdx] =
-                    cpu::cpuid(registers.rax as u32, registers.rcx as u32).map(u64::from);
-                registers.rip += CPUID.len() as u64;
+            ) => {
+                // The instruction may end where the mapping does, so a short read is enough.
+                let (mut code, mut random) =
+                    ([0; host_instructions::LENGTH_MAX], self.random.get());
+                _ = self.read(registers.rip, &mut code);
+                let is_emulated = host_instructions::emulate(code, registers, &mut random);
+                self.random.set(random);
+                return Ok(is_emulated);
             }
             _ => return Ok(false),
         }
@@ -573,6 +618,13 @@ impl AddressSpace for Tracee {
         arguments[4] = descriptor;
         let address = self.allocate(Sysno::mmap, arguments)?;
         self.inject(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
+        let [_, length, access, flags, _, offset] = arguments;
+        if let Ok(start) = address
+            && access as i32 & libc::PROT_EXEC != 0
+            && flags as i32 & libc::MAP_SHARED == 0
+        {
+            self.replace_instructions(file, start..start + length.next_multiple_of(PAGE), offset)?;
+        }
         Ok(address)
     }
 
@@ -589,7 +641,12 @@ impl AddressSpace for Tracee {
     }
 
     fn fork(&self) -> Result<Rc<dyn AddressSpace>, RunnerError> {
-        Ok(Rc::new(self.fork_process()?))
+        let child = self.fork_process()?;
+        // Each child draws other numbers than its parent and its siblings.
+        child
+            .random
+            .set(!self.random.replace(self.random.get().wrapping_add(1)));
+        Ok(Rc::new(child))
     }
 
     fn copy(&self, shared: &mut CopiedMemory) -> Result<Rc<dyn AddressSpace>, RunnerError> {
