@@ -166,7 +166,8 @@ impl FailureReason {
 
     /// Returns whether the fingerprint hashes the sentence itself.
     pub(crate) fn is_its_own_identity(&self) -> bool {
-        self.identity() == self.to_string()
+        let sentence = self.to_string();
+        self.identity() == sentence
     }
 
     /// Returns the text that the fingerprint hashes: the kind, and the identities of the causes. A

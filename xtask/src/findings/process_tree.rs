@@ -101,11 +101,11 @@ fn ticks_of(process: u32) -> Option<u32> {
 }
 
 #[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests {
     use super::*;
 
     #[test]
-    #[cfg(target_os = "linux")]
     fn the_time_of_a_running_grandchild_counts() {
         let script = "trap 'kill $!; wait; exit' TERM; (ulimit -t 10; while :; do :; done) & wait";
         let tree = ProcessTree::spawn(Command::new("sh").args(["-c", script])).unwrap();
