@@ -337,6 +337,10 @@ impl ResultFolder {
         }
         let mut stale = SUMMARIES.into_iter().chain(OVERVIEW_FILES);
         stale.try_for_each(|name| folder.remove(name))?;
+        let failures = failure_folders::failures_in(&folder.folder(failure_folders::PARENT))?;
+        for place in failures.iter().chain([&folder]) {
+            place.remove_temporary_files()?;
+        }
         Ok(Self {
             results: BufWriter::new(folder.create_log(RESUMED_RESULTS_FILE)?),
             folder,

@@ -189,10 +189,19 @@ impl OutputFolder {
     /// Fails if a removal fails.
     pub fn clear<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> io::Result<()> {
         names.into_iter().try_for_each(|name| self.remove(name))?;
+        self.remove_temporary_files()
+    }
+
+    /// Removes the temporary files that a killed process has left.
+    pub(crate) fn remove_temporary_files(&self) -> io::Result<()> {
         let mut temporary = self.all_names()?;
         temporary.retain(|name| name.starts_with(TEMPORARY_PREFIX));
         let mut files = temporary.iter().map(|name| self.0.join(name));
-        files.try_for_each(fs::remove_file)
+        files.try_for_each(|file| match fs::remove_file(file) {
+            // A worker of that process may just have renamed it.
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            result => result,
+        })
     }
 
     /// Removes the folder if it is empty, and returns whether it did.

@@ -73,6 +73,25 @@ fn checks_that_lack_instrumentation_are_listed() {
 }
 
 #[test]
+fn resuming_removes_the_temporary_files_of_a_killed_sweep() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
+    let path = place.path();
+    drop(create_folder(path, &info(&["a"], 0..1)));
+    let failure = failure_folder(path, "agreement-1a2b3c4d");
+    fs::create_dir_all(&failure).expect("the folder is writable");
+    let files = [
+        path.join(".synod-part-7-1a"),
+        failure.join(".synod-part-7-2b"),
+        failure.join("notes.txt"),
+    ];
+    for file in &files {
+        fs::write(file, "text").expect("the write succeeds");
+    }
+    ResultFolder::resume(OutputFolder::new(path), std::iter::empty()).expect("the write succeeds");
+    assert_eq!(files.map(|file| file.exists()), [false, false, true]);
+}
+
+#[test]
 fn resumed_sweep_survives_a_crash_at_any_point() {
     let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
