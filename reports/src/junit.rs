@@ -235,7 +235,7 @@ fn outcome<'a>(
     Some((element, first, text))
 }
 
-/// Renders a whole sweep that has no other verdict than that of its runs.
+/// Renders a whole sweep, with a verdict that follows from its runs alone.
 #[cfg(test)]
 pub(crate) fn summary(summary: &Summary, again: &ReplayCommand) -> String {
     let (verdict, series) = (SweepVerdict::of(summary), RunSeries::default());

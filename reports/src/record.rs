@@ -312,7 +312,7 @@ impl RunRecord {
         self.identify(fingerprint(check, message));
     }
 
-    /// Sets the fingerprint. That of an unmet expectation is made specific to the scenario.
+    /// Sets the fingerprint. For an unmet expectation, it also hashes the scenario's name.
     pub fn identify(&mut self, fingerprint: String) {
         self.fingerprint = Some(match self.verdict {
             Verdict::Expectation => scoped(&fingerprint, &self.scenario),

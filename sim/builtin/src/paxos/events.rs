@@ -9,7 +9,7 @@ use synod_engine::membership::{MemberId, Membership};
 
 use super::ballot_pair;
 
-/// Appends the simulator's form of `fact` to the one of the two lists that has its type.
+/// Converts `fact` to the simulator's [`Fact`] or [`Event`], and appends it to the matching list.
 #[inline(never)]
 pub(super) fn convert(fact: EngineFact, facts: &mut Vec<Fact>, events: &mut Vec<Event>) {
     match fact {

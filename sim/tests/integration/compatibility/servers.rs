@@ -26,7 +26,7 @@ pub fn assert_merged_alike(parent: &Path) {
     let command = ["merge", "results", "--out", merged.to_str().expect("UTF-8")];
     output(run_with(parent, &command, &[]), 1);
     let now = json(&read(merged.join("summary.json")));
-    // The fingerprint is a field of its own, and no longer a tag in the message.
+    // Reading a stored summary removes the fingerprint tags from its messages.
     let stored = read(parent.join("results/summary.json"));
     let mut parts = stored.split(" [synod-fingerprint: ");
     let first = parts.next().unwrap_or_default().to_owned();
