@@ -3,6 +3,7 @@
 mod activity;
 pub mod feed;
 mod file_names;
+mod host_manifest;
 mod observation;
 mod platform;
 mod random_stream;
@@ -17,6 +18,9 @@ pub use synod_port::memory::MemoryOp;
 
 pub use self::activity::{Activity, CostPart, CpuCosts, RunStatus};
 pub use self::file_names::FileNames;
+pub use self::host_manifest::{
+    EntryKind, HostDifference, HostFile, HostManifest, Listing, PathState,
+};
 pub use self::observation::{Kind as AssertionKind, MachineTask, Observation, template};
 pub use self::platform::{
     DataBound, DiskBudget, OperatorFeedback, Platform, ReplicaDuty, RunLimits,

@@ -14,6 +14,7 @@ use synod_core::world::io_windows::IoWindow;
 use synod_reports::aliases::CHECKS;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
+use synod_sweep::host_files::{HostFileRecorder, MANIFEST_FILE};
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::result_folder::REPRO_FILE;
@@ -193,7 +194,7 @@ fn check_output(
         return Ok(());
     }
     let mut guard = OutputGuard::new(invocation, scenario_source::input_files(settings));
-    guard.failure_folders("--out", out, &[REPRO_FILE])?;
+    guard.failure_folders("--out", out, &[REPRO_FILE, MANIFEST_FILE])?;
     Ok(())
 }
 
@@ -251,8 +252,13 @@ fn write_reproducer(
     let origin = repro_metadata(spec, &found.record);
     let folder = arguments.out.join(found.record.fingerprint());
     let path = folder.join(REPRO_FILE);
-    let written =
-        OutputFolder::new(folder).write(REPRO_FILE, source.write_reproducer(&plan, &origin));
+    let folder = OutputFolder::new(folder);
+    let host_files = HostFileRecorder {
+        folder: OutputFolder::new(&arguments.out),
+        has_bundle: false,
+    };
+    let written = folder.write(REPRO_FILE, source.write_reproducer(&plan, &origin));
+    let written = written.and_then(|()| host_files.record(true, || Ok(vec![folder])));
     written.map_err(CommandError::unwritten(&path))?;
     let mut out = format!(
         "{}: {}\n",

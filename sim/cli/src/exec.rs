@@ -1,6 +1,7 @@
 //! `--exec` and `--server`: test an engine whose replicas are child processes.
 
 use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
@@ -11,7 +12,7 @@ use synod_external::Engine;
 use synod_sweep::Invocation;
 
 use crate::terminal::CommandError;
-use crate::{Command, built_in_servers, server_file, terminal, units};
+use crate::{Command, built_in_servers, host_comparison, server_file, terminal, units};
 
 /// The default of `--step-timeout`.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,6 +27,10 @@ pub(crate) struct ExecOptions {
     /// `synod new-harness --help`)
     #[arg(long, global = true, env = "SYNOD_SERVER", value_name = "FILE|NAME", value_parser = NonEmptyStringValueParser::new(), help_heading = "Global options")]
     server: Option<String>,
+    /// With --server, run the programs and libraries that `--bundle` has saved with the reproducer, or with the
+    /// host-files.json in DIR. They are code from another machine, so use only a bundle that you trust
+    #[arg(long, global = true, env = "SYNOD_FROM_BUNDLE", value_name = "DIR", num_args = 0..=1, require_equals = true, help_heading = "Global options")]
+    from_bundle: Option<Option<PathBuf>>,
     /// With --exec, report a hang if a replica takes this long for one step. With --server or `run`, stop if a
     /// thread computes this long without a system call [default: 10s]
     #[arg(long, global = true, env = "SYNOD_STEP_TIMEOUT", value_name = "TIME", value_parser = units::duration, help_heading = "Global options")]
@@ -40,9 +45,40 @@ impl ExecOptions {
         self.step_timeout.unwrap_or(STEP_TIMEOUT)
     }
 
+    /// Returns the folder with the manifest of `--from-bundle`.
+    fn bundle_folder(&self, matches: &ArgMatches) -> Result<Option<PathBuf>, CommandError> {
+        let Some(given) = &self.from_bundle else {
+            return Ok(None);
+        };
+        if self.server.is_none() {
+            return Err(CommandError::usage(
+                "--from-bundle needs --server, because a bundle has no server file",
+            ));
+        }
+        let reproducer = matches
+            .subcommand()
+            .and_then(|(_, own)| own.try_get_one::<String>("target").ok()?);
+        let beside = reproducer
+            .filter(|it| Path::new(it).is_file())
+            .map(|it| host_comparison::folder_of(it));
+        let missing =
+            "--from-bundle needs a reproducer file, or a result folder as in --from-bundle=DIR";
+        given
+            .clone()
+            .or(beside)
+            .map(Some)
+            .ok_or_else(|| CommandError::usage(missing))
+    }
+
     /// Starts the engine, if there is one, and makes it the default.
-    pub fn install(&self, command: &Command, is_quiet: bool) -> Result<(), CommandError> {
+    pub fn install(
+        &self,
+        command: &Command,
+        matches: &ArgMatches,
+        is_quiet: bool,
+    ) -> Result<(), CommandError> {
         let step_timeout = self.step_timeout();
+        let bundle = self.bundle_folder(matches)?;
         match (&self.exec, &self.server) {
             (None, None) => Ok(()),
             (Some(exec), None) => Engine::start(exec, step_timeout)
@@ -57,7 +93,7 @@ impl ExecOptions {
                 if needs_trial {
                     server_file::watch_runs(is_quiet);
                 }
-                server_file::install(argument, &file, step_timeout, needs_trial)
+                server_file::install(argument, &file, step_timeout, bundle, needs_trial)
             }
             (Some(_), Some(_)) => Err(CommandError::usage(
                 "--exec (or SYNOD_EXEC) and --server (or SYNOD_SERVER) cannot be used together",
@@ -141,6 +177,11 @@ fn arguments_with(invocation: &Invocation, command: Option<&str>) -> Vec<String>
         .filter(|_| runner.option() == "--exec")
         .unwrap_or(value);
     let mut arguments = vec![runner.option().to_owned(), value.to_owned()];
+    arguments.extend(
+        runner
+            .bundle()
+            .map(|it| format!("--from-bundle={}", it.display())),
+    );
     if step_timeout != STEP_TIMEOUT {
         let milliseconds = step_timeout.as_millis().max(1);
         arguments.extend(["--step-timeout".to_owned(), format!("{milliseconds}ms")]);

@@ -9,7 +9,7 @@ pub const PASSED: u8 = 0;
 pub(crate) const FAILED: u8 = 1;
 /// The command line is invalid, or an input cannot be read.
 pub const USAGE: u8 = 2;
-/// A checker's budget or a run's event budget ran out.
+/// A checker's budget or a run's event budget ran out, or a reproducer passes with other system files.
 pub(crate) const INCONCLUSIVE: u8 = 3;
 /// Nothing ran, or a required fault, milestone or check never occurred.
 pub(crate) const VACUOUS: u8 = 4;

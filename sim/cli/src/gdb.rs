@@ -145,7 +145,7 @@ impl GdbOptions {
             print_stderr(&format!("--gdb-process can choose among:{list}"));
         }
         print_stderr(&format!(
-            "{node} waits before event #{event}. A crash of its machine, or the end of the run, shows as SIGKILL. Connect with:\n  gdb {} -ex 'set sysroot /' -ex 'set can-use-hw-watchpoints 0' -ex 'target remote {address}'",
+            "{node} waits before event #{event}. A crash of its machine, or the end of the run, shows as SIGKILL. Connect with:\n  gdb {} -ex 'set can-use-hw-watchpoints 0' -ex 'target remote {address}'",
             shell_quote(program)
         ));
         Ok((*id, listener))

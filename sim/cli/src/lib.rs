@@ -70,6 +70,7 @@ mod gdb;
 mod github_actions;
 mod help;
 mod history_source;
+mod host_comparison;
 mod hunt;
 mod inspect;
 mod interrupt;
@@ -133,7 +134,7 @@ Exit status:
   0    passed
   1    a property was violated
   2    invalid usage or unreadable input
-  3    inconclusive: a budget ran out
+  3    inconclusive: a budget ran out, or a reproducer passes with other system files
   4    vacuous: nothing ran, or a required fault or milestone never occurred
   5    nondeterminism: the same seed gave different results
   70   internal error, or output could not be written
@@ -247,7 +248,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     }
     let is_harness = !catalog::external().is_empty();
     interrupt::allow_exit("The output is incomplete.");
-    if let Err(error) = cli.exec.install(&cli.command, cli.global.quiet) {
+    if let Err(error) = cli.exec.install(&cli.command, &matches, cli.global.quiet) {
         interrupt::forbid_exit();
         return error.report();
     }

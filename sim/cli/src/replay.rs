@@ -18,11 +18,12 @@ use synod_reports::reach::is_reach_key;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
+use synod_sweep::host_files::{self, HostFileRecorder, MANIFEST_FILE};
 use synod_sweep::job::{JobReport, runner_error};
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::pool::{HarnessError, WorkerPool};
 use synod_sweep::result_folder::{
-    EVENT_LOG_FILES, HISTORY_FILE, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE,
+    EVENT_LOG_FILES, HISTORY_FILE, HTML_REPORT_FILE, REPRO_FILE, RUN_INFO_FILE, SHRUNK_FILE,
 };
 use synod_sweep::settings::{Artifacts, Job};
 use synod_sweep::source::ReproMetadata;
@@ -31,6 +32,7 @@ use synod_sweep::{Invocation, build, report_html};
 use crate::event_filter::EventFilter;
 use crate::failure_summary::{failure_summary, scenario_of};
 use crate::gdb::GdbOptions;
+use crate::host_comparison::{HostComparison, check_bundle_option};
 use crate::inspect::{self, InspectOptions};
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::run_selector::RunSelector;
@@ -54,13 +56,17 @@ Examples:
 
 A failing run is followed by its failure summary. A reproducer that this build wrote must replay to \
 its recorded digest; otherwise the exit status is 5. For a reproducer from another build, only the \
-verdict counts.")]
+verdict counts. With --server, the replay names the files that differ from those of the reproducer's run, \
+and exits 3 if it passes although the server is unchanged.")]
 pub struct ReplayArgs {
     #[command(flatten)]
     which: RunSelector,
     /// Write report.html, history.jsonl, events.txt and repro.toml into this folder
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
+    /// With --server and --out, also save the run's programs and libraries, for --from-bundle on another machine
+    #[arg(long, env = "SYNOD_BUNDLE", requires = "out", value_parser = clap::builder::BoolishValueParser::new())]
+    bundle: bool,
     /// Write each replica's log and files into this new folder, as they are at --break, at --state or
     /// at the end of the run
     #[arg(long, env = "SYNOD_EXPORT", value_name = "DIR")]
@@ -101,6 +107,10 @@ struct JsonOutput<'a> {
     record: &'a RunRecord,
     reproducer: Option<&'a ReproMetadata>,
     compared: Option<DigestComparison>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changed_server_files: Vec<&'a str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changed_system_files: Vec<&'a str>,
 }
 
 /// Runs the command.
@@ -109,6 +119,7 @@ pub(crate) fn run(
     arguments: &ReplayArgs,
     global: &GlobalOptions,
 ) -> Result<u8, CommandError> {
+    check_bundle_option(invocation, arguments.bundle)?;
     let out = check_output(invocation, arguments)?;
     arguments.debugger.check(invocation)?;
     arguments
@@ -139,7 +150,7 @@ pub(crate) fn run(
         ..
     } = &replayed;
     let record = &report.line.record;
-    let compared = compared(invocation, report, &arguments.run);
+    let compared = compared(invocation, &replayed, &arguments.run);
     // The events and the files up to such an error often explain it.
     let runner_error = runner_error(invocation.engine, record);
     if matches!(arguments.format, Format::Human) {
@@ -178,7 +189,19 @@ pub(crate) fn run(
             }
         }
         format @ (Format::Json | Format::Jsonl) => {
+            let differences = replayed
+                .host
+                .iter()
+                .flat_map(|it| it.differences.iter().flatten());
+            let changed = |is_of_server| {
+                let chosen = differences
+                    .clone()
+                    .filter(|it| it.is_of_server == is_of_server);
+                chosen.map(|it| it.name.as_str()).collect()
+            };
             let shown = JsonOutput {
+                changed_server_files: changed(true),
+                changed_system_files: changed(false),
                 record,
                 reproducer: report.origin.as_ref(),
                 compared,
@@ -186,8 +209,17 @@ pub(crate) fn run(
             print(&json_document(&shown, format));
         }
     }
+    if let Some(host) = replayed
+        .host
+        .as_ref()
+        .filter(|_| compared != Some(DigestComparison::Same))
+    {
+        host.describe(again, global.verbose > 0)
+            .lines()
+            .for_each(print_stderr);
+    }
     if let Some(out) = &out {
-        write(out, report, again).map_err(CommandError::unwritten(out.path()))?;
+        write(out, report, again, arguments.bundle).map_err(CommandError::unwritten(out.path()))?;
     }
     let spec_for = |option: &str| {
         if record.verdict == Verdict::Lost {
@@ -277,15 +309,31 @@ pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
     let record = &replayed.report.line.record;
     match (
         exit::run_status(record.verdict, record.check.as_deref()),
-        compared(&Invocation::of_catalog(), &replayed.report, options),
+        compared(&Invocation::of_catalog(), replayed, options),
     ) {
         (exit::HARNESS, _) => exit::HARNESS,
         (_, Some(DigestComparison::Other)) => fail(
             exit::NONDETERMINISTIC,
             "nondeterminism: the digest or the failed check differs from the reproducer's",
         ),
+        (exit::PASSED, _) if is_failure_hidden(replayed, options) => fail(
+            exit::INCONCLUSIVE,
+            "inconclusive: the reproducer passes here, but the server has not changed, so nothing was fixed",
+        ),
         (status, _) => status,
     }
+}
+
+/// Returns whether the host, and not a fix, may be why a server's reproducer no longer fails.
+fn is_failure_hidden(replayed: &ReplayedRun, options: &RunOptions) -> bool {
+    let (Some(host), Some(origin)) = (&replayed.host, &replayed.report.origin) else {
+        return false;
+    };
+    let is_same_run = !origin.edited && !has_other_options(origin, options);
+    origin.check.is_some()
+        && origin.check != replayed.report.line.record.check
+        && is_same_run
+        && host.may_hide_failure(origin.build == build::identity())
 }
 
 /// Prints the event log lines, the comparison and the replica states that the options request.
@@ -353,6 +401,8 @@ pub struct ReplayedRun {
     pub again: String,
     /// Whether Ctrl-C has cut the run short.
     pub is_interrupted: bool,
+    /// For the reproducer of a server.
+    pub(crate) host: Option<HostComparison>,
 }
 
 /// What a command does with a replayed run.
@@ -433,7 +483,9 @@ pub(crate) fn execute(
     }
     let named = which.to_arguments(options);
     let (report, again) = (run, format!("{} replay {named}", own_command()));
+    let compare = |origin| HostComparison::new(&Invocation::of_catalog(), &which.target, origin);
     Ok(ReplayedRun {
+        host: report.origin.as_ref().and_then(compare),
         report,
         named,
         again,
@@ -453,10 +505,10 @@ fn report_or_failure(
 }
 
 /// Digests are compared only for the same build and the same run. A difference proves nothing for
-/// an external engine, whose code may have changed unnoticed.
+/// an external engine, whose code may have changed unnoticed, unless a manifest shows that it has not.
 fn compared(
     invocation: &Invocation,
-    report: &JobReport,
+    ReplayedRun { report, host, .. }: &ReplayedRun,
     options: &RunOptions,
 ) -> Option<DigestComparison> {
     let (origin, record) = (report.origin.as_ref()?, &report.line.record);
@@ -468,30 +520,35 @@ fn compared(
         {
             DigestComparison::Same
         }
+        None if host.as_ref().is_some_and(HostComparison::is_equal) => DigestComparison::Other,
         None if !crate::exec::arguments(invocation).is_empty() => DigestComparison::Incomparable,
         None => DigestComparison::Other,
     })
 }
 
-/// Returns the reason why the digests cannot be compared, if there is one.
-fn obstacle(origin: &ReproMetadata, options: &RunOptions) -> Option<&'static str> {
+/// Returns whether `options` make the run another one than the reproducer's.
+fn has_other_options(origin: &ReproMetadata, options: &RunOptions) -> bool {
     let is_other =
         |given: &Option<String>, had: Option<&String>| given.is_some() && given.as_ref() != had;
-    let other_options = options.strategy.is_some()
+    options.strategy.is_some()
         || is_other(&options.subject, Some(&origin.subject))
         || is_other(&options.bug, origin.bug.as_ref())
         || !options.only.is_empty() && CheckFilter::only(&options.only) != origin.only
         || options.checks.is_some_and(|checks| checks != origin.checks)
         || options.beyond_contract
         // An option of the engine is part of the plan, so another value counts as an edit.
-        || options.set.iter().any(|it| !it.starts_with("subject."));
+        || options.set.iter().any(|it| !it.starts_with("subject."))
+}
+
+/// Returns the reason why the digests cannot be compared, if there is one.
+fn obstacle(origin: &ReproMetadata, options: &RunOptions) -> Option<&'static str> {
     if origin.digest == NO_DIGEST {
         Some("the reproducer has no digest")
     } else if origin.edited {
         Some("the reproducer was edited")
     } else if origin.build != build::identity() {
         Some("the reproducer is from another build")
-    } else if other_options {
+    } else if has_other_options(origin, options) {
         Some("the options differ from the reproducer's")
     } else {
         None
@@ -543,7 +600,7 @@ fn header(
         Some(DigestComparison::Incomparable) => {
             let why = origin.and_then(|origin| obstacle(origin, options));
             &why.map_or(
-                " (not the reproducer's: the engine has changed, or is not deterministic)"
+                " (not the reproducer's: the engine or its host has changed, or it is not deterministic)"
                     .to_owned(),
                 |why| format!(" (not compared: {why})"),
             )
@@ -613,10 +670,19 @@ fn check_output(
     let runs = other.iter().chain([&arguments.which]);
     let inputs = runs.flat_map(|which| which.input_files(&arguments.run));
     let mut guard = OutputGuard::new(invocation, inputs);
-    Ok(Some(guard.folder("--out", out, FILES)?))
+    Ok(Some(guard.folder(
+        "--out",
+        out,
+        FILES.into_iter().chain([MANIFEST_FILE]),
+    )?))
 }
 
-fn write(out: &OutputFolder, report: &JobReport, again: &str) -> std::io::Result<()> {
+fn write(
+    out: &OutputFolder,
+    report: &JobReport,
+    again: &str,
+    has_bundle: bool,
+) -> std::io::Result<()> {
     // No file of an earlier replay may pass for one of this run.
     out.clear(FILES)?;
     let event_log =
@@ -636,7 +702,13 @@ fn write(out: &OutputFolder, report: &JobReport, again: &str) -> std::io::Result
             )),
         }
     }
-    Ok(())
+    // The folder of a sweep keeps its own manifest and bundle.
+    if out.path().join(RUN_INFO_FILE).exists() {
+        return Ok(());
+    }
+    host_files::clear(out)?;
+    let folder = out.clone();
+    HostFileRecorder { folder, has_bundle }.record(true, || Ok(vec![out.clone()]))
 }
 
 #[cfg(test)]

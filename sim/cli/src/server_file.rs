@@ -1,6 +1,6 @@
 //! `--server`: tests an unmodified Linux server, on the one platform that has the runner.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::built_in_servers::requirements_note;
@@ -29,10 +29,12 @@ pub(crate) fn install(
     argument: &str,
     file: &Path,
     spin_limit: Duration,
+    bundle: Option<PathBuf>,
     needs_trial: bool,
 ) -> Result<(), CommandError> {
     let unusable = |error| unusable(file, error);
-    let server = synod_native::Server::load(file, spin_limit).map_err(unusable)?;
+    let bundle = bundle.map(open_bundle).transpose()?;
+    let server = synod_native::Server::load_with(file, spin_limit, bundle).map_err(unusable)?;
     if needs_trial {
         server
             .warnings()
@@ -45,8 +47,32 @@ pub(crate) fn install(
 }
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub(crate) fn install(_: &str, _: &Path, _: Duration, _: bool) -> Result<(), CommandError> {
+pub(crate) fn install(
+    _: &str,
+    _: &Path,
+    _: Duration,
+    _: Option<PathBuf>,
+    _: bool,
+) -> Result<(), CommandError> {
     Err(CommandError::usage(UnsupportedPlatform))
+}
+
+/// Reads the manifest in `folder`, and finds its bundle.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn open_bundle(folder: PathBuf) -> Result<synod_native::Bundle, CommandError> {
+    use synod_sweep::host_files::{MANIFEST_FILE, StoredManifest, find_bundle};
+
+    let shown = folder.display();
+    let stored = StoredManifest::read(&folder)?;
+    let stored = stored.ok_or_else(|| format!("--from-bundle: {shown} has no {MANIFEST_FILE}"))?;
+    let contents = find_bundle(&folder).ok_or_else(|| {
+        format!("--from-bundle: {shown} has no bundle; sweep with --bundle, and keep the whole result folder")
+    })?;
+    Ok(synod_native::Bundle {
+        manifest: stored.manifest,
+        folder,
+        contents,
+    })
 }
 
 /// Has the runs of servers explain themselves while they are slow, and at an interrupt.

@@ -18,7 +18,7 @@ use synod_sweep::result_folder::{
 };
 use synod_sweep::results::results;
 use synod_sweep::shrink_failures::ShrinkOutcome;
-use synod_sweep::{PARTLY_SHRUNK_FILE, duplicates};
+use synod_sweep::{PARTLY_SHRUNK_FILE, duplicates, host_files};
 
 use crate::options::GlobalOptions;
 use crate::run_selector::flags_for;
@@ -139,6 +139,11 @@ pub fn print_reproduce_commands(
         }
         print_stderr(&format!("Reproduce with: {program} replay {replay}"));
         let failure_folder = failure_folder(path, &failure.fingerprint);
+        if host_files::find_bundle(&failure_folder).is_some() {
+            print_stderr(&format!(
+                "On another machine: {program} replay {replay} --from-bundle"
+            ));
+        }
         let file = failure_folder.join(SHRUNK_FILE);
         match shrunk {
             Some(Ok(smaller)) => {

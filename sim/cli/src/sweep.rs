@@ -22,6 +22,7 @@ use synod_reports::tally::failure_of;
 use synod_reports::verdict::{ReasonKind, Status, SweepVerdict};
 use synod_reports::{command, reach};
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
+use synod_sweep::host_files::{Mismatch, StoredManifest};
 use synod_sweep::outputs::{OutputFile, OutputFolder, OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
 use synod_sweep::printable::printable;
@@ -38,6 +39,7 @@ use synod_sweep::track_file::Comparison;
 use synod_sweep::{Invocation, build, known_failures, retention};
 
 use crate::github_actions::check_step_summary;
+use crate::host_comparison::check_bundle_option;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
 use crate::scenario_warnings::load_and_warn;
@@ -134,6 +136,10 @@ pub struct SweepArgs {
     /// and `log` or `message`
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
+    /// With --server, save the programs and libraries of a failing sweep in its folder, for `replay --from-bundle`
+    /// on another machine. Whoever gets the folder then has the server's binaries
+    #[arg(long, env = "SYNOD_BUNDLE", value_parser = clap::builder::BoolishValueParser::new())]
+    bundle: bool,
     #[command(flatten)]
     track: TrackOptions,
     /// Also write the JUnit XML report to this file
@@ -173,7 +179,7 @@ impl ShardArgument {
 
 /// The arguments that a resumed sweep takes from its folder. With `--resume` they are an error on
 /// the command line, and ignored in the environment.
-const FIXED_ON_RESUME: [&str; 16] = [
+const FIXED_ON_RESUME: [&str; 17] = [
     "scenarios",
     "seeds",
     "shard",
@@ -182,6 +188,7 @@ const FIXED_ON_RESUME: [&str; 16] = [
     "max_fail",
     "known",
     "shrink",
+    "bundle",
     "subject",
     "bug",
     "set",
@@ -236,6 +243,7 @@ struct PreparedSweep {
 }
 
 fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
+    check_bundle_option(invocation, arguments.bundle)?;
     let profile = arguments.profile;
     let resolve_latest = |given: &String| {
         retention::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
@@ -271,6 +279,7 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     };
     let mut info = RunInfo::new(settings, seeds, scenarios.selection());
     info.shard = shard;
+    info.bundle = arguments.bundle;
     info.max_fail = arguments.max_fail.or(profile.max_fail());
     info.time = arguments.time.or(profile.time());
     let subject = find_subject(info.settings.subject.as_deref())?;
@@ -334,7 +343,19 @@ fn why_not_resumable(invocation: &Invocation, path: &Path, info: &RunInfo) -> St
 }
 
 fn resume(invocation: &Invocation, path: &Path) -> Result<PreparedSweep, CommandError> {
-    let info = result_folder::read_info(path)?;
+    let mut info = result_folder::read_info(path)?;
+    if let (Some(stored), Some(runner)) = (StoredManifest::read(path)?, invocation.runner()) {
+        let found = Mismatch::of(&stored.differences(&*runner));
+        if let Some(names) = found.of_server {
+            return Err(CommandError::usage(format!(
+                "cannot resume {}: the server has changed since the sweep began; restore these, or start a new sweep: {names}",
+                path.display()
+            )));
+        }
+        let describe =
+            |names| format!("the sweep was resumed with different system files: {names}");
+        info.warnings.extend(found.of_system.map(describe));
+    }
     if info.build != build::identity() {
         let reason = why_not_resumable(invocation, path, &info);
         return Err(CommandError::usage(format!(
@@ -552,6 +573,14 @@ fn sweep(
             &folder,
             &mut on_progress,
         )
+        .inspect(|_| {
+            if let Err(error) = folder.save_host_files(&info, false) {
+                report.verdict.add(
+                    ReasonKind::HarnessError,
+                    format!("{}: {error}", path.display()),
+                );
+            }
+        })
     } else {
         Ok(Vec::new())
     };

@@ -14,6 +14,7 @@ pub mod calls;
 pub mod crashes;
 pub mod debugger;
 mod descriptors;
+pub mod elf_file;
 mod epoll;
 pub mod fs;
 pub mod gaps;
@@ -21,6 +22,7 @@ pub mod hardware;
 #[cfg(test)]
 mod invariants;
 mod lifecycle;
+mod loading;
 pub mod memory;
 pub mod net;
 pub mod output;
@@ -46,7 +48,7 @@ use synod_adapter::Node;
 use synod_adapter::internal::MemoryOp;
 
 use self::arguments::Fd;
-use self::call::{Call, Outcome};
+use self::call::{Call, Outcome, Stop};
 use self::calls::shared_memory::SharedSegment;
 use self::crashes::Crashes;
 use self::descriptors::{Object, OpenFile, OpenFileId, OpenFiles};
@@ -57,6 +59,7 @@ use self::fs::tree::Tree;
 use self::fs::{FileSystem, layout};
 use self::gaps::{Gap, Gaps};
 use self::hardware::Hardware;
+use self::loading::ProgramLoader;
 use self::memory::Memory;
 use self::net::local::LocalSockets;
 use self::net::{Network, Segment};
@@ -154,21 +157,33 @@ impl Kernel {
 
     /// Starts a process without a parent, in `folder`.
     pub fn start(&mut self, program: &Program, folder: &str) -> Result<ProcessId, RunnerError> {
-        let (space, registers) = lifecycle::load(self, program, None)?;
+        let directory = self.fs.tree.find(folder).unwrap_or(InodeId::FIRST);
+        let mut loader = ProgramLoader {
+            kernel: self,
+            call: None,
+            directory,
+        };
+        let inode = loader.find(&program.path);
+        let loaded = inode.and_then(|inode| loader.load(inode, program.clone()));
+        let loaded = loaded.map_err(|stop| match stop {
+            Stop::Runner(error) => error,
+            Stop::Error(error) => RunnerError::Execute(program.path.clone(), error.into()),
+            Stop::Wait(_) | Stop::NoReturn => {
+                RunnerError::Unsupported("an interpreter on the simulated disk".to_owned())
+            }
+        })?;
         if self.started_at == 0 {
             self.started_at = self.clock().wall();
         }
-        let directory = self.fs.tree.find(folder).unwrap_or(InodeId::FIRST);
         self.fs.tree[directory].opens += 1;
         // As under a service manager's wrapper, the program has a session to itself, but does not lead it.
         let [leader, id] = [(); 2].map(|()| ProcessId(self.tasks.new_thread_id().0));
         let mut process = Process {
             group: leader,
             session: leader,
-            ..Process::new(id, space, directory, self.now())
+            ..Process::new(id, loaded.space, directory, self.now())
         };
-        process.program = Rc::new(program.clone());
-        process.executable = self.hardware.memory(space).image().executable.clone();
+        process.program = Rc::new(loaded.program);
         for (number, object) in (0..).zip([
             Object::Input,
             Object::Log(Stream::Output),
@@ -179,7 +194,7 @@ impl Kernel {
                 .set(Fd(number), self.add_file(object, libc::O_RDWR), false);
         }
         self.tasks.add_process(id, process);
-        let thread = Thread::new(id, registers, program.name());
+        let thread = Thread::new(id, loaded.registers, program.name());
         self.tasks.add_thread(id.first_thread(), thread);
         Ok(id)
     }

@@ -25,6 +25,7 @@
 //! | `blame` | Tells an exit that the emulated kernel may have caused from a bug. |
 //! | `clients` | Turn the simulator's operations into RESP, HTTP or JSON lines. |
 //! | `frames`, `server_log` | Carry segments between replicas, with the role that the sender has logged. |
+//! | `host` | The host's files as a server sees them, and their manifest. |
 //! | `kernel` | The emulated kernel, as plain data. |
 //! | `trace` | The CPU and the memory under that kernel, through `ptrace` and seccomp. |
 
@@ -38,12 +39,14 @@ mod cpu_costs;
 mod digest_output;
 mod error;
 mod frames;
+mod host;
 mod kernel;
 mod machine;
 mod recorder;
 mod replica;
 mod server;
 mod server_file;
+mod server_inputs;
 mod server_log;
 mod setup;
 mod stacks;
@@ -59,6 +62,7 @@ mod transcript;
 mod trial;
 
 pub use clients::fuzzing::{decode_http_reply, decode_resp_reply, parse_server_file};
+pub use host::Bundle;
 pub use server::install_selected;
 pub use standalone::{Ending, Standalone, Streams, cpu_caveat};
 pub use status::running;

@@ -15,6 +15,8 @@ use synod_adapter::{Input, Node, Now, OpId, Output, Process, Setup};
 
 use crate::error::RunnerError;
 use crate::kernel::debugger;
+use crate::kernel::fs::host;
+use crate::kernel::platform::Program;
 use crate::kernel::tasks::ProcessId;
 use crate::machine::Machine;
 use crate::server::Definition;
@@ -211,10 +213,18 @@ impl OperatingSystem for Replica {
         let Some(machine) = &self.machine else {
             return Vec::new();
         };
+        let host = &*machine.kernel.fs.tree.host;
+        let real = |program: &Program| {
+            let found = host::find_file(host, &program.path);
+            found.map_or_else(
+                || program.path.clone(),
+                |it| host.real_path(&it).display().to_string(),
+            )
+        };
         if let Some(program) = machine.waiting_program() {
-            return vec![(0, program.path.clone())];
+            return vec![(0, real(program))];
         }
-        let describe = |id: ProcessId| (id.0, machine.kernel.tasks[id].executable.clone());
+        let describe = |id: ProcessId| (id.0, real(&machine.kernel.tasks[id].program));
         machine
             .server_processes()
             .into_iter()

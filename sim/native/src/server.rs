@@ -1,15 +1,17 @@
 //! The [`Subject`] that a server file describes.
 
 use std::any::Any;
-use std::collections::BTreeSet;
-use std::fs;
+use std::fs::File;
+use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use synod_adapter::ids::REPLICAS_MAX;
-use synod_adapter::internal::{CpuCosts, OperatorFeedback, Platform, RunStatus, Runner};
+use synod_adapter::internal::{
+    CpuCosts, HostManifest, OperatorFeedback, Platform, RunStatus, Runner,
+};
 use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::TrialReport;
@@ -22,16 +24,19 @@ use synod_external::Engine;
 use synod_scenario::problem::{LoadError, Source};
 use synod_scenario::text_file::{self, TextFileError};
 use synod_scenario::{FaultClass, is_within};
-use xxhash_rust::xxh3::{Xxh3, xxh3_64};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::blame::HarmlessGaps;
 use crate::error::RunnerError;
 use crate::frames::{FrameReader, role_of_sender};
+use crate::host::{Bundle, RealHost, RecordedHost};
+use crate::kernel::fs::host::Host;
 use crate::kernel::fs::mount;
 use crate::recorder::{self, Recorder};
 use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, KeyPaths, ServerFile, WireProtocol};
+use crate::server_inputs::ServerInputs;
 use crate::server_log::{self, Role};
 use crate::status::{self, Watch};
 use crate::trace::{TracingScope, cpu};
@@ -63,8 +68,8 @@ pub struct Server(&'static Definition);
 pub(crate) struct Definition {
     pub file: &'static ServerFile,
     keys: KeyPaths,
-    /// The server file, its programs and the files that it names.
-    input_files: BTreeSet<PathBuf>,
+    pub host: Arc<RecordedHost>,
+    inputs: ServerInputs,
     pub spin_limit: Duration,
     pub initial_files: setup::Cache,
     /// The value of `--server`, if that option has selected this server. For a built-in server, it is
@@ -72,7 +77,8 @@ pub(crate) struct Definition {
     argument: OnceLock<String>,
     /// The server file, as reproducers name it.
     path: String,
-    folder: PathBuf,
+    /// The folder of the manifest whose bundle stands in for the host.
+    bundle: Option<PathBuf>,
     options: Vec<SubjectOption>,
     /// The keys of `[maintenance]`, and the names of the milestones.
     maintenance: &'static [&'static str],
@@ -84,9 +90,7 @@ pub(crate) struct Definition {
     model: Option<Engine>,
     /// A program of the old version that is not installed.
     missing_old_program: Option<String>,
-    binary_hash: String,
     harmless_gaps: OnceLock<HarmlessGaps>,
-    identity: u64,
     pub recorder: Recorder,
 }
 
@@ -99,29 +103,6 @@ fn unrunnable(file: &ServerFile, reason: impl ToString) -> ServerError {
 
 fn founded_by_all(setup: &Setup) -> Deployment {
     Deployment::new((0..setup.replicas).map(Node).collect(), NEW_VERSION)
-}
-
-/// Returns the server's program, the further `programs`, and the files among its arguments, such as a script.
-fn programs(replica: &Placeholders<'_>) -> Result<Vec<PathBuf>, ServerError> {
-    let program = replica
-        .program(&replica.file.command)
-        .map_err(|error| unrunnable(replica.file, error))?;
-    let arguments = program
-        .arguments
-        .iter()
-        .map(PathBuf::from)
-        .filter(|it| it.is_absolute() && it.is_file());
-    Ok(arguments.chain(replica.further_programs()).collect())
-}
-
-/// Hashes the contents of the files at `paths`.
-fn hash_files(paths: &[PathBuf]) -> Result<String, ServerError> {
-    let mut hasher = Xxh3::new();
-    for path in paths {
-        let content = fs::read(path).map_err(unreadable(path))?;
-        hasher.update(&content);
-    }
-    Ok(format!("{:016x}", hasher.digest()))
 }
 
 fn unreadable<E: Into<TextFileError>>(path: &Path) -> impl Fn(E) -> ServerError {
@@ -157,7 +138,7 @@ impl Definition {
         installed: &'a (Setup, Deployment),
         node: Node,
     ) -> Placeholders<'a> {
-        Placeholders::new(self.file, &self.folder, installed, node)
+        Placeholders::new(self.file, &*self.host, installed, node)
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
@@ -180,9 +161,20 @@ impl Definition {
             .get_or_init(|| self.try_starts().unwrap_or_default())
     }
 
+    /// Returns a line for an error message if programs have looked for hidden files of the host.
+    fn hidden_note(&self) -> String {
+        let paths = self.host.hidden_paths().join(", ");
+        if paths.is_empty() {
+            return paths;
+        }
+        format!(
+            "\n  note: the server cannot see the host's {paths:.300}; name such a path in the server file, as in `env`"
+        )
+    }
+
     pub fn describe(&self, error: &RunnerError) -> String {
         let status = status::of_this_thread().map(|it| format!("\nThe run was {it}"));
-        unrunnable(self.file, error).to_string() + &status.unwrap_or_default()
+        unrunnable(self.file, error).to_string() + &self.hidden_note() + &status.unwrap_or_default()
     }
 }
 
@@ -193,19 +185,34 @@ impl Server {
     /// # Errors
     /// Fails if the file is invalid, or if one of its programs does not exist.
     pub fn load(path: &Path, spin_limit: Duration) -> Result<Self, ServerError> {
+        Self::load_with(path, spin_limit, None)
+    }
+
+    /// As [`Self::load`], but the programs come from `bundle`, if there is one.
+    ///
+    /// # Errors
+    /// Fails as [`Self::load`] does.
+    pub fn load_with(
+        path: &Path,
+        spin_limit: Duration,
+        bundle: Option<Bundle>,
+    ) -> Result<Self, ServerError> {
         let text: &str = &text_file::read(path).map_err(unreadable(path))?;
         let shown = path.display().to_string();
         let mut folder = path.canonicalize().map_err(unreadable(path))?;
         folder.pop();
-        let file = server_file::parse(text, &folder).map_err(|problems| {
+        let (bundle_folder, bundled_identity) = bundle
+            .as_ref()
+            .map(|it| (it.folder.clone(), it.manifest.identity.clone()))
+            .unzip();
+        let host = Arc::new(RecordedHost::new(&folder, text, bundle));
+        let file = server_file::parse(text, &*host).map_err(|problems| {
             ServerError::Invalid(LoadError::new(Source::new(&shown, text), problems))
         })?;
         let file: &'static ServerFile = Box::leak(Box::new(file));
 
         let trial = setup::trial_setup(file);
-        let replica = Placeholders::new(file, &folder, &trial, Node(0));
-        let new_programs = programs(&replica)?;
-        let binary_hash = hash_files(&new_programs)?;
+        let replica = Placeholders::new(file, &*host, &trial, Node(0));
         let deployment = &Deployment::new(trial.1.founders.clone(), OLD_VERSION);
         let old = Placeholders {
             deployment,
@@ -214,27 +221,36 @@ impl Server {
         let missing = file.commands().find(|it| old.program(it).is_err());
         let missing_old_program =
             missing.map(|it| old.fill(it).split_whitespace().take(1).collect());
-        let old_programs = (missing.is_none() && !file.upgrade.is_empty())
-            .then(|| programs(&old))
-            .transpose()?
-            .unwrap_or_default();
-        let mut inputs = [
-            text,
-            &binary_hash,
-            &hash_files(&old_programs)?,
-            cpu::model(),
-        ]
-        .concat();
-        let mut input_files = BTreeSet::from_iter([new_programs, old_programs].concat());
-        for name in server_file::named_files(file, &folder) {
-            let path = folder.join(&name);
-            // The server may not need a file that it cannot read.
-            let hash = input_files
-                .insert(path.clone())
-                .then(|| hash_files(&[path]).ok());
-            inputs += &format!("{name:?}{hash:?}");
-        }
-        input_files.insert(path.to_owned());
+        let filled = server_file::filled_texts(file);
+        filled.texts.iter().for_each(|it| host.show_paths_in(it));
+        filled
+            .programs
+            .iter()
+            .for_each(|it| _ = host.find_program(it));
+        filled
+            .server_commands
+            .iter()
+            .for_each(|it| host.add_server_command(it));
+        let has_old = missing.is_none() && !file.upgrade.is_empty();
+        let named = server_file::named_files(&filled, &folder);
+        let versions = (&replica, has_old.then_some(&old));
+        let mut inputs = ServerInputs::read(text, versions, &folder, named)
+            .map_err(|it| unrunnable(file, it))?;
+        inputs.files.insert(path.to_owned());
+        // This host need not have the programs that the server file names.
+        inputs.identity = bundled_identity.unwrap_or(inputs.identity);
+        // The model is a process of the host.
+        let real = RealHost::new(&folder);
+        let model = file.client.model.as_ref().map(|it| {
+            start_model(
+                &Placeholders {
+                    host: &real,
+                    ..replica
+                },
+                it,
+                spin_limit,
+            )
+        });
         let options = file.options.iter().map(|(name, values)| SubjectOption {
             name,
             values: Vec::leak(values.iter().map(|it| it.0.as_str()).collect()),
@@ -243,7 +259,8 @@ impl Server {
         Ok(Self(Box::leak(Box::new(Definition {
             file,
             keys: KeyPaths::of(text),
-            input_files,
+            host,
+            inputs,
             spin_limit,
             initial_files: Mutex::default(),
             warnings: server_file::warnings(file, text)
@@ -255,7 +272,7 @@ impl Server {
                 .collect(),
             argument: OnceLock::new(),
             path: shown,
-            folder: folder.clone(),
+            bundle: bundle_folder,
             options: options.collect(),
             maintenance: Vec::leak(file.maintenance.keys().map(String::as_str).collect()),
             milestones: server_log::milestones(file)
@@ -268,16 +285,9 @@ impl Server {
                     .map(|id| antithesis::name_of(id)))
                 .collect(),
             ),
-            model: file
-                .client
-                .model
-                .as_ref()
-                .map(|it| start_model(&replica, it, spin_limit))
-                .transpose()?,
+            model: model.transpose()?,
             missing_old_program,
-            binary_hash,
             harmless_gaps: OnceLock::new(),
-            identity: xxh3_64(inputs.as_bytes()),
             recorder: Recorder::default(),
         }))))
     }
@@ -297,7 +307,10 @@ impl Server {
             let keys = self.0.keys.list_of_start();
             unrunnable(
                 self.0.file,
-                format!("{error}\n  note: the start depends on {keys}"),
+                format!(
+                    "{error}\n  note: the start depends on {keys}{}",
+                    self.0.hidden_note()
+                ),
             )
         })
     }
@@ -335,17 +348,35 @@ impl Runner for &Definition {
     fn provenance(&self) -> Vec<(&'static str, &str)> {
         vec![
             ("server", &self.path),
-            ("binary", &self.binary_hash),
+            ("binary", &self.inputs.binary_hash),
             ("cpu", cpu::model()),
         ]
     }
 
     fn identity(&self) -> u64 {
-        self.identity
+        xxh3_64(self.inputs.identity.as_bytes())
     }
 
     fn input_files(&self) -> Vec<PathBuf> {
-        self.input_files.iter().cloned().collect()
+        self.inputs.files.iter().cloned().collect()
+    }
+
+    fn bundle(&self) -> Option<&Path> {
+        self.bundle.as_deref()
+    }
+
+    fn take_host_files(&self) -> HostManifest {
+        self.inputs.manifest(self.host.take_files())
+    }
+
+    fn probe_host_files(&self, earlier: &HostManifest) -> Option<HostManifest> {
+        let files = earlier.files.iter();
+        let files = files.map(|(path, it)| (path.clone(), self.host.probe(path, &it.state)));
+        Some(self.inputs.manifest(files.collect()))
+    }
+
+    fn open_host_file(&self, path: &str, hash: &str) -> io::Result<File> {
+        self.host.open_unchanged(path, hash)
     }
 
     fn first_difference(&self, run: &mut dyn FnMut()) -> Option<String> {

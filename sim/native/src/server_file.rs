@@ -29,7 +29,7 @@ use toml::Spanned;
 pub(crate) use self::consumers::ConsumerRules;
 use self::consumers::FeedGuarantees;
 pub(crate) use self::key_paths::KeyPaths;
-pub(crate) use self::named_files::named_files;
+pub(crate) use self::named_files::{absolute_paths_in, filled_texts, named_files};
 use self::needs::Need;
 use self::operator::OperatorCommands;
 pub(crate) use self::texts::TextError;

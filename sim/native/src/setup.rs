@@ -187,7 +187,12 @@ impl Recipe {
         };
         let mut tree = run_all(
             server.file,
-            new_kernel(server, &first, layout::new_tree(), [0; 32])?,
+            new_kernel(
+                server,
+                &first,
+                layout::new_tree(server.host.clone()),
+                [0; 32],
+            )?,
             ("init", &self.init),
             seen,
         )?;

@@ -2,13 +2,16 @@
 
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use synod_adapter::Node;
 use synod_adapter::internal::ImmediateDisk;
 
 use crate::error::RunnerError;
+use crate::host::RealHost;
+use crate::kernel::fs::host::Host;
 use crate::kernel::fs::{layout, mount};
 use crate::kernel::hardware::Hardware;
 use crate::kernel::memory::MICROSECOND;
@@ -18,7 +21,6 @@ use crate::kernel::platform::Program;
 use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler, text};
 use crate::machine::{SERVER_EPOCH, UPTIME};
-use crate::server_file::placeholders::find_program;
 use crate::trace::{TracedPlatform, TracingScope};
 
 /// The time of every disk operation.
@@ -99,15 +101,17 @@ impl Standalone {
     fn program(&self) -> Result<Program, RunnerError> {
         let arguments = Vec::from_iter(self.command.iter().map(text::from_host));
         let name = arguments.first().map_or("", String::as_str);
-        let path = find_program(name, Path::new(".")).ok_or_else(|| {
-            RunnerError::Configuration(format!("cannot find an executable file `{name}`"))
-        })?;
+        let path = RealHost::new(&self.folder)
+            .find_program(name)
+            .ok_or_else(|| {
+                RunnerError::Configuration(format!("cannot find an executable file `{name}`"))
+            })?;
         let environment = self
             .environment
             .iter()
             .map(|(name, value)| (text::from_host(name), text::from_host(value)));
         Ok(Program {
-            path: text::from_host(path),
+            path,
             arguments,
             environment: environment.collect(),
         })
@@ -125,7 +129,7 @@ impl Standalone {
         let entropy = std::array::from_fn(|at| self.seed.to_le_bytes()[at % 8]);
         let mut kernel = Kernel::new(
             hardware,
-            layout::new_tree(),
+            layout::new_tree(Arc::new(RealHost::new(&self.folder))),
             Network::new(Node(0), 1),
             entropy,
         );

@@ -5,10 +5,12 @@
 
 mod affinity;
 pub mod cpu;
+mod file_mappings;
 mod filter;
 mod first_stack;
 mod functions;
 mod host_instructions;
+mod loader;
 mod memory_copy;
 mod memory_use;
 mod placement;
@@ -31,6 +33,7 @@ use self::sys::SharedClock;
 use self::tracee::Tracee;
 pub(crate) use self::tracing_scope::TracingScope;
 use crate::error::RunnerError;
+use crate::kernel::elf_file::ElfFile;
 use crate::kernel::platform::{AddressSpace, Clock, CopiedMemory, Platform, Program, Registers};
 
 /// Starts the processes of one machine, which share a clock.
@@ -55,11 +58,17 @@ impl Platform for TracedPlatform {
     fn spawn(
         &self,
         program: &Program,
-        content: Option<File>,
+        binary: &ElfFile,
+        loader: Option<&ElfFile>,
         random: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError> {
-        let (tracee, registers) =
-            Tracee::spawn(program, content, self.clock.file(), random, self.spin_limit)?;
+        let (tracee, registers) = Tracee::spawn(
+            program,
+            (binary, loader),
+            self.clock.file(),
+            random,
+            self.spin_limit,
+        )?;
         Ok((Rc::new(tracee), registers))
     }
 

@@ -93,7 +93,7 @@ pub fn sweep(
         folder,
         listener: audience,
         error: None,
-        max_fail: info.max_fail,
+        info,
     };
     let mut seen = (known.len() as u64, 0);
     let before = conduct.known_cost;
@@ -229,12 +229,12 @@ fn with_delayed_halt(interrupted: &AtomicBool, halt: &AtomicBool, work: impl FnO
 
 /// Passes results, in order, to the tally, the result folder and the progress listener.
 struct ResultRecorder<'a> {
+    info: &'a RunInfo,
     tally: Tally,
     folder: &'a mut ResultFolder,
     listener: &'a mut dyn ProgressListener,
     /// The first write error. Later ones are not reported.
     error: Option<String>,
-    max_fail: Option<u64>,
 }
 
 impl ResultRecorder<'_> {
@@ -251,12 +251,16 @@ impl ResultRecorder<'_> {
         {
             self.add(&line);
             if self
+                .info
                 .max_fail
                 .is_some_and(|most| self.tally.failed() >= most)
             {
                 flow = ControlFlow::Break(());
             }
         }
+        let info = self.info;
+        // A result that is on disk has its files in the manifest.
+        self.write(|folder| folder.save_host_files(info, false));
         self.write(ResultFolder::flush);
         repeats.request_new(&self.tally);
         match self.error {
@@ -267,7 +271,8 @@ impl ResultRecorder<'_> {
 
     /// Saves the artifacts of a re-run.
     fn save_rerun(&mut self, repeats: &mut FailureReruns<'_>, report: &JobReport) {
-        if let Err(error) = repeats.save_run(&self.tally, self.folder, report) {
+        let saved = repeats.save_run(&self.tally, self.folder, report);
+        if let Err(error) = saved.and_then(|()| self.folder.save_host_files(self.info, true)) {
             self.error
                 .get_or_insert_with(|| format!("{}: {error}", self.folder.path().display()));
         }

@@ -15,7 +15,8 @@ use synod_reports::summary::Failure;
 pub(crate) const PARENT: &str = "failures";
 
 /// The files that a sweep may write for a failure.
-pub(crate) const FILES: [&str; 9] = [
+pub(crate) const FILES: [&str; 10] = [
+    crate::host_files::MANIFEST_FILE,
     REPRO_FILE,
     DETAILS_FILE,
     HISTORY_FILE,

@@ -73,6 +73,7 @@ pub mod fault_reach;
 pub mod folder_error;
 mod general_entries;
 pub mod golden;
+pub mod host_files;
 pub mod hunt;
 pub mod injectable_bugs;
 mod invocation;

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use synod_reports::summary::{ResourceUsage, Summary};
 use synod_reports::verdict::{ReasonKind, SweepVerdict};
 
+use crate::host_files::{self, Mismatch, StoredManifest};
 use crate::measured_cost::MeasuredCost;
 use crate::outputs::OutputFolder;
 use crate::result_folder::{
@@ -53,6 +54,8 @@ pub enum ShardError {
         "{0} is from build {1}, but {2} is from build {3}: results of different builds cannot be merged"
     )]
     OtherBuild(PathBuf, String, PathBuf, String),
+    #[error("{0} and {1} have tested different servers; these differ: {2}")]
+    OtherServer(PathBuf, PathBuf, String),
     #[error("the scenario {0} differs between {1} and {2}: it was edited between the shards")]
     Edited(String, PathBuf, PathBuf),
     #[error(
@@ -75,6 +78,7 @@ struct ShardFolder {
     runs: u64,
     spent: MeasuredCost,
     interrupted: bool,
+    host_files: Option<StoredManifest>,
 }
 
 impl ShardFolder {
@@ -84,6 +88,7 @@ impl ShardFolder {
         Ok(Self {
             path: path.to_owned(),
             runs: count_runs(path, &info, summary.as_ref())?,
+            host_files: StoredManifest::read(path)?,
             spent: result_folder::read_spent(path)?,
             // A shard without a summary was killed.
             interrupted: summary.is_none_or(|summary| summary.interrupted),
@@ -98,6 +103,7 @@ pub struct ShardSet {
     given: Vec<PathBuf>,
     shards: Vec<ShardFolder>,
     whole: RunInfo,
+    host_files: Option<StoredManifest>,
     /// The reason for skipping each path that is damaged or is not a result folder.
     pub skipped: Vec<String>,
     /// The first `MISSING_MAX` shards without readable results, as `K/N`.
@@ -117,9 +123,13 @@ impl ShardSet {
         if shards.is_empty() && !skipped.is_empty() {
             return Err(ShardError::AllUnreadable(skipped));
         }
+        let (host_files, warning) = common_host_files(&shards)?;
+        let mut whole = common_info(&shards)?;
+        whole.warnings.extend(warning);
         Ok(Self {
             given: paths.to_vec(),
-            whole: common_info(&shards)?,
+            whole,
+            host_files,
             missing: missing(&shards)?,
             shards,
             skipped,
@@ -190,6 +200,7 @@ fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, ShardError> {
     let first = shards.first().ok_or(ShardError::NoShards)?;
     let whole = RunInfo {
         shard: None,
+        bundle: shards.iter().any(|it| it.info.bundle),
         ..first.info.clone()
     };
     for ShardFolder { path, info, .. } in shards {
@@ -209,6 +220,7 @@ fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, ShardError> {
         if (RunInfo {
             shard: None,
             time: whole.time,
+            bundle: whole.bundle,
             warnings: whole.warnings.clone(),
             origin: whole.origin.clone(),
             ..info.clone()
@@ -218,6 +230,40 @@ fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, ShardError> {
         }
     }
     Ok(whole)
+}
+
+/// Checks that all shards have tested one server. Returns all their files, and a warning if system files differ.
+fn common_host_files(
+    shards: &[ShardFolder],
+) -> Result<(Option<StoredManifest>, Option<String>), ShardError> {
+    let listed = shards
+        .iter()
+        .filter_map(|it| Some((&it.path, it.host_files.as_ref()?)));
+    let listed = Vec::from_iter(listed);
+    let (mut all, mut warning) = (listed.first().map(|it| it.1.clone()), None);
+    for (index, (path, own)) in listed.iter().enumerate() {
+        let Some(all) = &mut all else { break };
+        if all
+            .manifest
+            .differences(&own.manifest)
+            .iter()
+            .any(|it| !it.is_listing)
+        {
+            for (first, earlier) in &listed[..index] {
+                let found = Mismatch::of(&earlier.manifest.differences(&own.manifest));
+                if let Some(names) = found.of_server {
+                    return Err(ShardError::OtherServer(first.into(), path.into(), names));
+                }
+                let (first, path) = (first.display(), path.display());
+                let describe = |names| {
+                    format!("{first} and {path} have run with different system files: {names}")
+                };
+                warning = warning.or(found.of_system.map(describe));
+            }
+        }
+        all.manifest.absorb(own.manifest.clone());
+    }
+    Ok((all, warning))
 }
 
 /// Returns the missing shards as `K/N`. Fails if two folders would hold the same runs.
@@ -309,6 +355,7 @@ fn write(
             for name in OutputFolder::new(&kept).names().map_err(failed)? {
                 copy(&kept, &name, &merged).map_err(failed)?;
             }
+            host_files::copy_bundle(path, &out).map_err(failed)?;
             let shrunk_by = *shortest_shards.get(&failure.fingerprint).unwrap_or(&shard);
             let shrunk = failure_folder(&shards[shrunk_by].path, &failure.fingerprint);
             for name in [SHRUNK_FILE, SHRUNK_REPORT_FILE] {
@@ -317,6 +364,10 @@ fn write(
             failure.repro = Some(repro_path(&failure.fingerprint));
         }
     }
+    let mut host_files = set.host_files.iter();
+    host_files
+        .try_for_each(|it| it.write(&out))
+        .map_err(failed)?;
     remove_surplus_shrunk_files(&whole, &summary.failures, &folder).map_err(failed)?;
     folder.finish(&summary, &set.title()).map_err(failed)?;
     Ok((whole, summary))

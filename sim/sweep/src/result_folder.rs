@@ -1,7 +1,7 @@
 //! Reads and writes a sweep's result folder.
 //!
 //! The folder holds `run.json`, `results.jsonl` (one line per run, flushed continuously),
-//! `summary.json`, `summary.md`, `index.html`, `junit.xml` and `failures/`.
+//! `summary.json`, `summary.md`, `index.html`, `junit.xml`, `failures/`, and a server's [`host_files`].
 
 use crate::results::IndexedResult;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +25,7 @@ use synod_reports::tally::Tally;
 use synod_reports::verdict::{Reason, SweepVerdict};
 
 use crate::folder_error::{FolderError, FormatError};
+use crate::host_files::{self, HostFileRecorder};
 use crate::job::JobReport;
 use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::{OutputError, OutputFolder, OutputGuard};
@@ -74,6 +75,9 @@ pub struct RunInfo {
     /// The budget in simulator events for shrinking each of the first failures.
     #[serde(default)]
     pub shrink: u64,
+    /// Whether the folder of a server gets a bundle once a run has failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub bundle: bool,
     /// The known failures (`--known`) at the start of the sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(deserialize_with = "synod_reports::message_reader::known_failures")]
@@ -111,6 +115,7 @@ impl RunInfo {
             once: selection.once,
             demands: selection.demands,
             shrink: 0,
+            bundle: false,
             known: Vec::new(),
         }
     }
@@ -293,6 +298,7 @@ impl ResultFolder {
         folder.create()?;
         let lock = lock_folder(folder.path())?.map(FolderLock);
         folder.clear(sweep_files())?;
+        host_files::clear(&folder)?;
         failure_folders::clear(&folder.folder(failure_folders::PARENT))?;
         let results = folder.create_log(RESULTS_FILE)?;
         let mut text = serde_json::to_string_pretty(info).expect("the value serializes to JSON");
@@ -445,6 +451,23 @@ impl ResultFolder {
         Ok(())
     }
 
+    /// Records the host's files that a server's runs have looked up. `is_failure_new` says that a failure was just saved.
+    ///
+    /// # Errors
+    /// Fails as [`HostFileRecorder::record`] does.
+    pub fn save_host_files(&self, info: &RunInfo, is_failure_new: bool) -> io::Result<()> {
+        let recorder = HostFileRecorder {
+            folder: self.folder.clone(),
+            has_bundle: info.bundle,
+        };
+        recorder.record(is_failure_new, || {
+            let mut failures =
+                failure_folders::failures_in(&self.folder.folder(failure_folders::PARENT))?;
+            failures.retain(OutputFolder::has_manifest);
+            Ok(failures)
+        })
+    }
+
     /// Finalizes the results and writes the summary. The caller writes [`JUNIT_FILE`], which needs the
     /// program's name.
     ///
@@ -514,7 +537,11 @@ const SUMMARIES: [&str; 3] = [SUMMARY_FILE, MARKDOWN_FILE, JUNIT_FILE];
 /// Returns the names of the files that a sweep may write, apart from its page and its failures.
 fn file_names() -> impl Iterator<Item = &'static str> {
     let results = [RESULTS_FILE, RESUMED_RESULTS_FILE, REWRITTEN_RESULTS_FILE];
-    let others = [RUN_INFO_FILE, measured_cost::FILE];
+    let others = [
+        RUN_INFO_FILE,
+        measured_cost::FILE,
+        host_files::MANIFEST_FILE,
+    ];
     others.into_iter().chain(results).chain(SUMMARIES)
 }
 
@@ -597,6 +624,7 @@ fn adopt(folder: &OutputFolder) -> io::Result<()> {
                 .try_for_each(|it| failure.adopt(it))?;
         }
     }
+    host_files::adopt_bundle(folder)?;
     let is_page = |name: &&str| {
         let text = bounded_read::document(&folder.path().join(name));
         text.is_ok_and(|text| text.contains("<title>Synod: "))
@@ -645,7 +673,7 @@ pub(crate) fn read_field<T: DeserializeOwned>(file: &Path, pointer: &str) -> Opt
 
 /// Parses a JSON document of the current format. The version is checked first, because other
 /// versions have other fields.
-fn parse_versioned<T: DeserializeOwned>(text: &str) -> Result<T, FormatError> {
+pub(crate) fn parse_versioned<T: DeserializeOwned>(text: &str) -> Result<T, FormatError> {
     #[derive(Deserialize)]
     struct Version {
         format: u32,

@@ -9,7 +9,7 @@
 //! | Line | Meaning |
 //! |---|---|
 //! | `start NUMBER SEED SCENARIO` | a job is about to run |
-//! | `news JSON` | the state and the costs of a server's runs, every second and after each job |
+//! | `news JSON` | the state, the costs and the host's files of a server's runs, every second and after each job |
 //! | `log LENGTH` | followed by that many bytes: the next block of the job's event log |
 //! | `done JSON` | the job's [`JobReport`](crate::job::JobReport) |
 //! | `fail JSON` | a string that says why the job cannot be run |
@@ -102,8 +102,12 @@ fn send_news(invocation: &Invocation) {
     {
         // The lock keeps an older state from following a newer one.
         let _in_order = std::io::stdout().lock();
-        let (running, costs) = (runner.running(), runner.take_cpu_costs());
-        send(NEWS, &json(&News { running, costs }));
+        let news = News {
+            running: runner.running(),
+            costs: runner.take_cpu_costs(),
+            host_files: runner.take_host_files(),
+        };
+        send(NEWS, &json(&news));
     }
 }
 

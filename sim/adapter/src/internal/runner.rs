@@ -2,10 +2,12 @@
 
 use std::any::Any;
 use std::cell::Cell;
-use std::path::PathBuf;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{CpuCosts, RunStatus};
+use super::{CpuCosts, HostManifest, RunStatus};
 use crate::FileName;
 use crate::server::TrialReport;
 
@@ -34,6 +36,29 @@ pub trait Runner {
     /// Returns the files of the engine, which no output may replace.
     fn input_files(&self) -> Vec<PathBuf> {
         Vec::new()
+    }
+
+    /// Returns the folder of the manifest whose bundle stands in for this host's files.
+    fn bundle(&self) -> Option<&Path> {
+        None
+    }
+
+    /// Takes what the runs of this process have looked up on the host since the last call.
+    fn take_host_files(&self) -> HostManifest {
+        HostManifest::default()
+    }
+
+    /// Returns what a run in this process would find at the paths of `earlier`, if the runner has manifests.
+    fn probe_host_files(&self, _earlier: &HostManifest) -> Option<HostManifest> {
+        None
+    }
+
+    /// Reads the file at a `path` of a manifest, which must still have this `hash`.
+    ///
+    /// # Errors
+    /// Fails if the file is unreadable or has changed.
+    fn open_host_file(&self, _path: &str, _hash: &str) -> io::Result<File> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// Calls `run` twice, and describes the first difference in the replicas' behaviour.

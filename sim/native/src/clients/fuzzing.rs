@@ -27,7 +27,7 @@ pub fn decode_http_reply(bytes: &[u8]) {
 
 /// Parses a server file for a fuzzer, and panics if it is rejected without a reason.
 pub fn parse_server_file(text: &str) {
-    if let Err(problems) = crate::server_file::parse(text, "/".as_ref()) {
+    if let Err(problems) = crate::server_file::parse(text, &crate::host::RealHost::new("/")) {
         assert!(!problems.is_empty());
     }
 }

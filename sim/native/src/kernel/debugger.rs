@@ -4,6 +4,7 @@
 //! threads, whichever gdb resumes. Breakpoints are in memory only while the process runs, so neither the kernel
 //! nor a fork sees them.
 
+mod libraries;
 mod target;
 
 use std::net::TcpStream;
@@ -38,7 +39,7 @@ pub(crate) struct Debugger {
 
 /// Serves `process` until gdb resumes it.
 pub(crate) fn attach(kernel: &Kernel, process: ProcessId, connection: TcpStream) {
-    let mut target = Debuggee::new(kernel.memory_of(process));
+    let mut target = Debuggee::new(kernel.memory_of(process), kernel.fs.tree.host.clone());
     target.update(kernel, process);
     let session = GdbStub::new(connection).run_state_machine(&mut target).ok();
     let session = session.and_then(|session| serve(session, &mut target));

@@ -32,9 +32,13 @@ use self::tree::Tree;
 use super::call::Outcome;
 use super::hardware::Hardware;
 
+pub(crate) const SYNOD: &str = "/synod";
 pub(crate) const DATA: &str = "/synod/data";
 pub(crate) const CONFIG: &str = "/synod/config";
 pub(crate) const TEMPORARY: &str = "/tmp";
+pub(crate) const RUN: &str = "/run";
+/// The folders that are in memory, although the host may have programs in its own.
+pub(crate) const TEMPORARY_FOLDERS: [&str; 3] = [TEMPORARY, "/var/tmp", RUN];
 
 #[derive(Clone)]
 pub(crate) struct DirectoryEntry {

@@ -1,33 +1,12 @@
-//! Loads programs, and frees the threads and processes that have ended.
-
-use std::fs::File;
-
-use rand_chacha::rand_core::Rng;
+//! Frees the threads and processes that have ended.
 
 use super::Kernel;
 use super::calls::futex;
 use super::fs::mapping;
 use super::hardware::SpaceId;
-use super::memory::Memory;
-use super::platform::{Program, Registers};
 use super::signals::{self, IGNORE, SignalInfo};
 use super::tasks::{ChildEvent, Exit, ProcessId, ThreadId, Zombie};
 use crate::error::RunnerError;
-
-/// Loads `program`, from `content` if it is not a file of the host.
-pub(super) fn load(
-    kernel: &mut Kernel,
-    program: &Program,
-    content: Option<File>,
-) -> Result<(SpaceId, Registers), RunnerError> {
-    let mut random = [0; 16];
-    kernel.random.fill_bytes(&mut random);
-    let (space, registers) = kernel.hardware.platform.spawn(program, content, random)?;
-    Ok((
-        kernel.hardware.spaces.borrow_mut().add(Memory(space)),
-        registers,
-    ))
-}
 
 pub(super) fn free_space_if_unused(kernel: &Kernel, space: SpaceId) {
     if kernel

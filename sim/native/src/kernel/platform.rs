@@ -6,11 +6,13 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use syscalls::Sysno;
 
+use super::elf_file::ElfFile;
 use super::fs::mapping::for_each_page;
 use super::tasks::ThreadId;
 use crate::error::RunnerError;
@@ -26,7 +28,7 @@ pub(crate) const MEMORY_BYTES: u64 = 4 << 30;
 /// The arguments of `execve`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Program {
-    /// The file on the host.
+    /// The path of the file. Once it is loaded, that of the binary, without links.
     pub path: String,
     /// The first is the program's name.
     pub arguments: Vec<String>,
@@ -85,7 +87,6 @@ impl CopiedMemory {
 /// What a process can find out about its loaded program.
 #[derive(Clone, Default)]
 pub(crate) struct Image {
-    pub executable: String,
     pub auxiliary_vector: Vec<u8>,
 }
 
@@ -185,11 +186,12 @@ impl Clock {
 
 /// Creates the address spaces of one machine.
 pub(crate) trait Platform {
-    /// Loads `program`, with `random` as its `AT_RANDOM`. `content` stands in for the file at its path.
+    /// Loads `program`, with `random` as its `AT_RANDOM`. `loader` is the dynamic loader of `binary`.
     fn spawn(
         &self,
         program: &Program,
-        content: Option<File>,
+        binary: &ElfFile,
+        loader: Option<&ElfFile>,
         random: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError>;
 
@@ -221,9 +223,11 @@ pub(crate) trait AddressSpace {
     fn set_vector_state(&self, thread: ThreadId, state: Option<Vec<u8>>);
 
     /// Calls `mmap` with `arguments`, but on `file`. Stores can reach the file only if `may_write`.
+    /// `host_path` names it in [`Self::regions`].
     fn map(
         &self,
         file: &File,
+        host_path: Option<Arc<str>>,
         may_write: bool,
         arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError>;

@@ -46,7 +46,13 @@ impl AddressSpace for PlainMemory {
 
     fn set_vector_state(&self, _: ThreadId, _: Option<Vec<u8>>) {}
 
-    fn map(&self, _: &File, _: bool, _: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+    fn map(
+        &self,
+        _: &File,
+        _: Option<std::sync::Arc<str>>,
+        _: bool,
+        _: [u64; 6],
+    ) -> Result<nix::Result<u64>, RunnerError> {
         Ok(Err(Errno::ENOMEM))
     }
 
@@ -91,7 +97,8 @@ impl Platform for Clock {
     fn spawn(
         &self,
         _: &Program,
-        _: Option<File>,
+        _: &elf_file::ElfFile,
+        _: Option<&elf_file::ElfFile>,
         _: [u8; 16],
     ) -> Result<(Rc<dyn AddressSpace>, Registers), RunnerError> {
         let memory = PlainMemory(RefCell::new(vec![0; 1 << 16]), Image::default());
@@ -131,7 +138,7 @@ const FILE: u64 = 3;
 pub(crate) fn with_process() -> (Kernel, ProcessId) {
     let mut kernel = Kernel::new(
         Hardware::new(Clock::default()),
-        layout::new_tree(),
+        layout::new_tree(std::sync::Arc::new(crate::host::RealHost::new("/"))),
         Network::new(Node(0), 1),
         [0; 32],
     );
@@ -139,7 +146,11 @@ pub(crate) fn with_process() -> (Kernel, ProcessId) {
         let request = kernel.fs.disk.outgoing.remove(0);
         kernel.fs.complete(request.id, Ok(DiskOk::Data([].into())));
     }
-    let process = kernel.start(&Program::default(), DATA).unwrap();
+    let shell = Program {
+        path: "/bin/sh".to_owned(),
+        ..Program::default()
+    };
+    let process = kernel.start(&shell, DATA).unwrap();
     (kernel, process)
 }
 

@@ -1,8 +1,6 @@
 //! Fills in placeholders such as `{address}`, and turns commands into programs.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
@@ -12,6 +10,7 @@ use synod_adapter::{Node, Setup, Span};
 use super::texts::{TextError, Texts};
 use super::{ServerFile, shell_script};
 use crate::error::RunnerError;
+use crate::kernel::fs::host::Host;
 use crate::kernel::fs::layout::ASSERTIONS;
 use crate::kernel::fs::{CONFIG, DATA, TEMPORARY};
 use crate::kernel::memory::MILLISECOND;
@@ -63,31 +62,11 @@ pub(super) fn names_in(template: &str) -> Vec<String> {
     names
 }
 
-/// Returns the absolute path of the program `name` in a server file in `folder`.
-pub(crate) fn find_program(name: &str, folder: &Path) -> Option<PathBuf> {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the binary is an input of the run"
-    )]
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = if name.contains('/') {
-        vec![folder.to_owned()]
-    } else {
-        std::env::split_paths(&path).collect()
-    };
-    let is_program = |path: &PathBuf| {
-        path.metadata()
-            .is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
-    };
-    std::path::absolute(folders.iter().map(|it| it.join(name)).find(is_program)?).ok()
-}
-
 /// The values of the placeholders for one replica.
 #[derive(Clone, Copy)]
 pub(crate) struct Placeholders<'a> {
     pub file: &'a ServerFile,
-    /// The absolute path of the file's folder.
-    pub folder: &'a Path,
+    pub host: &'a dyn Host,
     pub setup: &'a Setup,
     pub deployment: &'a Deployment,
     pub node: Node,
@@ -98,13 +77,13 @@ pub(crate) struct Placeholders<'a> {
 impl<'a> Placeholders<'a> {
     pub const fn new(
         file: &'a ServerFile,
-        folder: &'a Path,
+        host: &'a dyn Host,
         (setup, deployment): &'a (Setup, Deployment),
         node: Node,
     ) -> Self {
         Self {
             file,
-            folder,
+            host,
             setup,
             deployment,
             node,
@@ -151,7 +130,7 @@ impl<'a> Placeholders<'a> {
             "replicas" => self.members().len().to_string(),
             "data" => DATA.to_owned(),
             "config" => CONFIG.to_owned(),
-            "folder" => escape(self.folder.display().to_string()),
+            "folder" => escape(self.host.folder().to_owned()),
             "election-ms" => millis(settings.election_timeout.0),
             "election-max-ms" => millis(settings.election_timeout.1),
             // Servers such as etcd refuse a longer interval.
@@ -172,7 +151,10 @@ impl<'a> Placeholders<'a> {
                 let listed = self.file.options.get(option).map_or(&[][..], |it| it);
                 match settings.own.get(option) {
                     Some(value) if listed.iter().any(|it| it.0 == *value) => value.clone(),
-                    Some(value) => escape(value.clone()),
+                    Some(value) => {
+                        self.host.show_paths_in(value);
+                        escape(value.clone())
+                    }
                     None => listed.first().map(|it| it.0.clone()).unwrap_or_default(),
                 }
             }
@@ -217,11 +199,11 @@ impl<'a> Placeholders<'a> {
     }
 
     /// Returns the paths of the file's `programs`.
-    pub fn further_programs(&self) -> impl Iterator<Item = PathBuf> {
+    pub fn further_programs(&self) -> impl Iterator<Item = String> {
         self.file
             .programs
             .iter()
-            .filter_map(|it| find_program(&self.fill(it), self.folder))
+            .filter_map(|it| self.host.find_program(&self.fill(it)))
     }
 
     pub fn program(&self, command: &str) -> Result<Program, RunnerError> {
@@ -233,11 +215,11 @@ impl<'a> Placeholders<'a> {
         };
         let mut arguments = self.words(command)?;
         let path = (arguments.first())
-            .and_then(|it| find_program(it, self.folder))
+            .and_then(|it| self.host.find_program(it))
             .ok_or_else(missing)?;
-        arguments[0] = path.display().to_string();
+        arguments[0] = path.clone();
         let programs = self.further_programs().chain([path]);
-        let folders = programs.filter_map(|it| Some(format!("{}:", it.parent()?.display())));
+        let folders = programs.filter_map(|it| Some(format!("{}:", it.rsplit_once('/')?.0)));
         let search_path = String::from_iter(folders) + "/usr/local/bin:/usr/bin:/bin";
         let mut environment = BTreeMap::from([
             ("PATH".to_owned(), search_path),

@@ -4,6 +4,7 @@ use synod_adapter::Node;
 
 use super::placeholders::Placeholders;
 use super::*;
+use crate::host::RealHost;
 use crate::server_log::Role;
 use crate::setup::trial_setup;
 
@@ -26,7 +27,7 @@ put = { request = "PUT /{key}", body = "{value}" }
 "#;
 
 fn valid() -> ServerFile {
-    parse(VALID, "/".as_ref()).unwrap()
+    parse(VALID, &RealHost::new("/")).unwrap()
 }
 
 #[test]
@@ -34,7 +35,8 @@ fn placeholders_are_filled_in() {
     let file = valid();
     let mut trial = trial_setup(&file);
     trial.1.founders = vec![Node(0), Node(1), Node(2)];
-    let replica = Placeholders::new(&file, "/it's here".as_ref(), &trial, Node(1));
+    let host = RealHost::new("/it's here");
+    let replica = Placeholders::new(&file, &host, &trial, Node(1));
     assert_eq!(
         replica.program(&file.command).unwrap().arguments[1..],
         [
@@ -182,7 +184,7 @@ fn each_error_points_at_its_cause() {
         ),
     ] {
         let text = VALID.replace(old, new);
-        let problems = parse(&text, "/".as_ref()).err().unwrap_or_default();
+        let problems = parse(&text, &RealHost::new("/")).err().unwrap_or_default();
         let [problem] = &problems[..] else {
             panic!("{new}: {problems:?}")
         };
@@ -203,7 +205,7 @@ fn all_slips_are_reported_at_once() {
         .replace("peer =", "pear =")
         .replace("kill", "kil")
         .replace("80", "'80'");
-    let problems = parse(&text, "/".as_ref()).err().unwrap_or_default();
+    let problems = parse(&text, &RealHost::new("/")).err().unwrap_or_default();
     let places = Vec::from_iter(problems.into_iter().map(|it| &text[it.place.unwrap()]));
     assert_eq!(places, ["pear", "\"kil\"", "'80'"]);
 }

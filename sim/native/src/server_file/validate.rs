@@ -8,25 +8,23 @@ mod without_effect;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
-use std::path::Path;
 
 use synod_adapter::Node;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_scenario::problem::Problem;
 
 pub(crate) use self::without_effect::warnings;
-use super::placeholders::{
-    LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program, names_in,
-};
+use super::placeholders::{LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, names_in};
 use super::{FaultClass, KeyPaths, Need, ServerFile, WireProtocol};
+use crate::kernel::fs::host::Host;
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::setup::trial_setup;
 
 /// The most errors, and the most warnings, that are shown.
 const PROBLEMS_MAX: usize = 50;
 
-/// Parses the `text` of a file in `folder`. The problems are in the order of the file.
-pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem>> {
+/// Parses the `text` of a file whose programs are on `host`. The problems are in the order of the file.
+pub(crate) fn parse(text: &str, host: &dyn Host) -> Result<ServerFile, Vec<Problem>> {
     let file: ServerFile =
         toml::from_str(text).map_err(|error| name_keys(slips::explain(text, &error), text))?;
     let mut validator = Validator {
@@ -38,7 +36,7 @@ pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem
     validator.check_templates();
     // Commands can be filled in only if their placeholders are valid.
     if validator.problems.is_empty() {
-        validator.check_programs(folder);
+        validator.check_programs(host);
     }
     validator.check_client();
     validator.check_operator();
@@ -346,10 +344,10 @@ impl Validator<'_> {
         }
     }
 
-    fn check_programs(&mut self, folder: &Path) {
+    fn check_programs(&mut self, host: &dyn Host) {
         let file = self.file;
         let trial = trial_setup(file);
-        let placeholders = Placeholders::new(file, folder, &trial, Node(0));
+        let placeholders = Placeholders::new(file, host, &trial, Node(0));
         let mut checked = BTreeSet::new();
         for command in file.commands() {
             let (words, wrong) = match placeholders.words(command) {
@@ -383,7 +381,7 @@ impl Validator<'_> {
                 }
             }
             self.require(
-                !checked.insert(words[0].clone()) || find_program(&words[0], folder).is_some(),
+                !checked.insert(words[0].clone()) || host.find_program(&words[0]).is_some(),
                 command.place(),
                 &title,
                 &help,
@@ -399,10 +397,12 @@ impl Validator<'_> {
             );
         }
         for program in &file.programs {
-            let path = find_program(&placeholders.fill(program), folder).unwrap_or_default();
-            let is_valid = !path
-                .parent()
-                .is_some_and(|it| it.to_string_lossy().contains(':'));
+            let path = host
+                .find_program(&placeholders.fill(program))
+                .unwrap_or_default();
+            let is_valid = path
+                .rsplit_once('/')
+                .is_none_or(|(folder, _)| !folder.contains(':'));
             let title = "the path of this program has a colon, so its folder cannot be on PATH";
             self.require(is_valid, program.place(), title, "rename the folder");
         }

@@ -6,10 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::cpu;
+use super::loader::Layout;
 use super::vdso::VDSO_PAGE;
 use crate::error::RunnerError;
 use crate::kernel::memory::{PAGE, Record};
-use crate::kernel::platform::{AddressSpace, USER};
+use crate::kernel::platform::{AddressSpace, Program, USER};
+use crate::kernel::text;
 
 const AT_MINSIGSTKSZ: u64 = 51;
 /// The keys of Linux 6.1, in its order.
@@ -21,13 +23,14 @@ const KEYS: [u64; 21] = [
     libc::AT_PLATFORM, libc::AT_NULL,
 ];
 /// The end of the stack in a process without address randomisation.
-const STACK_END: u64 = 0x7fff_ffff_f000;
+pub(super) const STACK_END: u64 = 0x7fff_ffff_f000;
 
-/// Replaces the vDSO, the user, the CPU and the random bytes on the new stack at `pointer`, which may move.
+/// Replaces the program, the vDSO, the user, the CPU and the random bytes on the new stack at `pointer`, which may move.
 /// Returns the auxiliary vector.
 pub(super) fn rewrite(
     memory: &dyn AddressSpace,
     pointer: &mut u64,
+    (program, layout): (&Program, &Layout),
     random: [u8; 16],
 ) -> Result<Vec<u8>, RunnerError> {
     let mut bytes = vec![0; (STACK_END - *pointer) as usize];
@@ -41,26 +44,30 @@ pub(super) fn rewrite(
         .count();
     let (pointers, rest) = words.split_at(environment + variables + 1);
     let pairs = rest.as_chunks().0.iter().map(|&[key, value]| (key, value));
-    let given = BTreeMap::from_iter(pairs.take_while(|(key, _)| *key != libc::AT_NULL));
+    let given = pairs.take_while(|(key, _)| *key != libc::AT_NULL);
+    let given = BTreeMap::from_iter(given.chain(layout.auxiliary));
+    // The path goes between the vector and the random bytes.
+    let (path, end) = (text::encode(&program.path), given[&libc::AT_RANDOM]);
+    let path_start = end - path.len() as u64 - 1;
 
     let value_of = |key| match key {
         libc::AT_SYSINFO_EHDR => VDSO_PAGE,
         libc::AT_UID..=libc::AT_EGID => USER.into(),
         libc::AT_HWCAP => cpu::cpuid(1, 0)[3].into(),
         libc::AT_HWCAP2 | libc::AT_SECURE => 0,
+        libc::AT_EXECFN => path_start,
         AT_MINSIGSTKSZ => PAGE,
         _ => given.get(&key).copied().unwrap_or(0),
     };
     let vector = Record::new().words(KEYS.map(|key| [key, value_of(key)]).as_flattened());
-    let (table, end) = (
-        Record::new().words(pointers).bytes(&vector),
-        value_of(libc::AT_RANDOM),
-    );
-    let start = (end - table.len() as u64) & !15;
+    let table = Record::new().words(pointers).bytes(&vector);
+    let start = (path_start - table.len() as u64) & !15;
     let lowest = start.min(*pointer);
     let stack = Record::new()
         .pad_to(start - lowest)
         .bytes(&table)
+        .pad_to(path_start - lowest)
+        .bytes(&path)
         .pad_to(end - lowest);
     memory.write(lowest, &stack.bytes(&random))?;
     *pointer = start;

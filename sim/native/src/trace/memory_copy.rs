@@ -79,7 +79,7 @@ fn remap(tracee: &Tracee, area: &Area, file: &File) -> Result<(), RunnerError> {
         0,
         area.offset,
     ];
-    tracee.map(file, area.flags.contains("mw"), arguments)??;
+    tracee.map(file, None, area.flags.contains("mw"), arguments)??;
     Ok(())
 }
 

@@ -8,6 +8,7 @@ use nix::unistd::Pid;
 use procfs_core::FromRead;
 use procfs_core::process::StatM;
 
+use super::file_mappings::MappedNames;
 use super::vdso::CLOCK_PAGE;
 use crate::error::RunnerError;
 use crate::kernel::memory::PAGE;
@@ -100,9 +101,15 @@ pub(super) fn shared_regions(pid: Pid) -> io::Result<Vec<SharedRegion>> {
 }
 
 /// Linux joins neighbours by their history, which differs in a copy of a process, so this joins all that it can.
-pub(super) fn regions(pid: Pid) -> io::Result<Vec<Region>> {
+pub(super) fn regions(pid: Pid, names: &MappedNames) -> io::Result<Vec<Region>> {
     let mut regions = Vec::<Region>::new();
-    for area in areas(pid, "maps")? {
+    for mut area in areas(pid, "maps")? {
+        if area.name.starts_with('/') {
+            area.name = names
+                .at(area.addresses.start)
+                .unwrap_or_default()
+                .to_owned();
+        }
         let is_file = area.name.starts_with('/');
         let offset = if is_file { area.offset } else { 0 };
         let continues = |last: &&mut Region| {

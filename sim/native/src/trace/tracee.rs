@@ -3,11 +3,11 @@
 use std::cell::{Cell, RefCell};
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::ops::{ControlFlow, Range};
-use std::os::fd::AsRawFd;
+use std::ops::ControlFlow;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -20,14 +20,17 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::file_mappings::MappedNames;
 use super::spin::{self, Step};
-use super::vdso::{CLOCK_PAGE, INJECTOR, INJECTOR_CODE, SCRATCH_PAGE, VDSO_PAGE};
+use super::vdso::{CLOCK_PAGE, INJECTOR, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
 use super::{
-    cpu, filter, first_stack, host_instructions, memory_copy, memory_use, placement, sys, vdso,
+    cpu, filter, first_stack, host_instructions, loader, memory_copy, memory_use, placement, sys,
+    vdso,
 };
 use crate::cpu_costs::Account;
 use crate::error::RunnerError;
+use crate::kernel::elf_file::ElfFile;
 use crate::kernel::memory::{PAGE, Record};
 use crate::kernel::platform::{
     AddressSpace, CopiedMemory, Image, Program, Region, Registers, SharedRegion, Trap,
@@ -36,8 +39,6 @@ use crate::kernel::tasks::ThreadId;
 use crate::kernel::text::to_host;
 use crate::status;
 
-/// The value of `cs` in a 64-bit program.
-const LONG_MODE: u64 = 0x33;
 /// The bit of `eflags` that a fault sets.
 const RESUME_FLAG: u64 = 1 << 16;
 
@@ -63,7 +64,10 @@ pub(super) struct Tracee {
     pub pid: Pid,
     /// Whether the process was waited for, after which `pid` may name another one.
     is_reaped: Cell<bool>,
+    /// The file name of its program.
+    name: Rc<str>,
     image: Image,
+    pub mapped_names: RefCell<MappedNames>,
     /// The registers with which calls are injected.
     injector: Registers,
     spin_limit: Duration,
@@ -77,17 +81,13 @@ impl Tracee {
     /// Starts `program`, and returns its first registers.
     pub fn spawn(
         program: &Program,
-        content: Option<File>,
+        (binary, dynamic_loader): (&ElfFile, Option<&ElfFile>),
         clock: &File,
         random: [u8; 16],
         spin_limit: Duration,
     ) -> Result<(Self, Registers), RunnerError> {
         // The path is on the new stack, so it must not depend on the runner's descriptors.
-        let mut command = Command::new(to_host(if content.is_some() {
-            "/proc/self/fd/1"
-        } else {
-            &program.path
-        }));
+        let mut command = Command::new("/proc/self/fd/1");
         if let Some((name, arguments)) = program.arguments.split_first() {
             command
                 .arg0(to_host(name))
@@ -98,7 +98,7 @@ impl Tracee {
         command.env_clear().envs(variables).process_group(0);
         command
             .stdin(clock.try_clone()?)
-            .stdout(content.map_or_else(Stdio::null, Stdio::from))
+            .stdout(loader::stub()?.try_clone()?)
             .stderr(Stdio::null());
         let mut tracee = Self::adopt(sys::spawn_traced(&mut command)?, spin_limit)?;
         let options = Options::PTRACE_O_EXITKILL
@@ -106,19 +106,23 @@ impl Tracee {
             | Options::PTRACE_O_TRACEFORK;
         ptrace::setoptions(tracee.pid, options)?;
         let mut registers = sys::registers(tracee.pid)?;
-        if registers.cs != LONG_MODE {
-            return Err(RunnerError::Unsupported("32-bit code".to_owned()));
-        }
         tracee.add_pages(&registers)?;
-        tracee.prepare_areas()?;
+        tracee.remove_host_vdso()?;
+        let layout = loader::load(&tracee, binary, dynamic_loader)?;
+        let layout = layout.map_err(|it| RunnerError::Execute(program.path.clone(), it.into()))?;
+        registers.rip = layout.start;
+        let path = binary.host_path.as_deref().unwrap_or(&program.path);
+        tracee.set_name(path.rsplit('/').next().unwrap_or_default())?;
         tracee.random.set(xxh3_64(&random));
         tracee.image = Image {
-            executable: std::fs::read_link(format!("/proc/{}/exe", tracee.pid))?
-                .display()
-                .to_string(),
-            auxiliary_vector: first_stack::rewrite(&tracee, &mut registers.rsp, random)?,
+            auxiliary_vector: first_stack::rewrite(
+                &tracee,
+                &mut registers.rsp,
+                (program, &layout),
+                random,
+            )?,
         };
-        status::on_program_start(tracee.program());
+        status::on_program_start(&tracee.name);
         if cpu::is_fixed() && cpu::has_cpuid_faults() {
             tracee.inject(Sysno::arch_prctl, [sys::ARCH_SET_CPUID, 0, 0, 0, 0, 0])??;
             sys::fault_on_cpuid();
@@ -134,18 +138,29 @@ impl Tracee {
         let pid = self.inject(Sysno::clone, [flags, 0, 0, 0, 0, 0])??;
         let mut child = Self::adopt(Pid::from_raw(pid as i32), self.spin_limit)?;
         (child.image, child.injector) = (self.image.clone(), self.injector);
-        child.random = self.random.clone();
+        (child.name, child.random) = (self.name.clone(), self.random.clone());
+        child.mapped_names = self.mapped_names.clone();
         child.start_cpu_timer()?;
         Ok(child)
     }
 
-    fn program(&self) -> &str {
-        self.image.executable.rsplit('/').next().unwrap_or_default()
+    /// Names the process, also for the host's `ps` and `perf`.
+    fn set_name(&mut self, name: &str) -> Result<(), RunnerError> {
+        self.name = name.into();
+        self.write(
+            SCRATCH_PAGE,
+            &Record::new().bytes(name.as_bytes()).pad_to(16),
+        )?;
+        self.inject(
+            Sysno::prctl,
+            [libc::PR_SET_NAME as u64, SCRATCH_PAGE, 0, 0, 0, 0],
+        )??;
+        Ok(())
     }
 
     fn settle_cpu_time(&self) {
         self.cpu_time
-            .settle(self.program(), clock_getcpuclockid(self.pid));
+            .settle(&self.name, clock_getcpuclockid(self.pid));
     }
 
     /// Takes over a new child, and waits for its first stop.
@@ -153,7 +168,9 @@ impl Tracee {
         let tracee = Self {
             pid,
             is_reaped: Cell::new(false),
+            name: Rc::default(),
             image: Image::default(),
+            mapped_names: RefCell::default(),
             injector: Registers::default(),
             spin_limit,
             vectors: RefCell::default(),
@@ -164,14 +181,9 @@ impl Tracee {
         Ok(tracee)
     }
 
-    /// Maps the runner's pages. Until they exist, the injector replaces the program's first instructions.
+    /// Maps the runner's pages. Until they exist, the stub is the injector.
     fn add_pages(&mut self, start: &Registers) -> Result<(), RunnerError> {
-        let entry = start.rip as ptrace::AddressType;
-        let original = ptrace::read(self.pid, entry)?;
-        let [a, b, c] = INJECTOR_CODE;
-        ptrace::write(self.pid, entry, i32::from_le_bytes([a, b, c, 0]).into())?;
         self.injector = *start;
-
         let shared = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
 
         // The clock's file is the standard input.
@@ -181,12 +193,11 @@ impl Tracee {
         let code = (libc::PROT_READ | libc::PROT_EXEC) as u64;
         self.inject(Sysno::mprotect, [VDSO_PAGE, PAGE, code, 0, 0, 0])??;
         self.injector.rip = INJECTOR;
-        Ok(ptrace::write(self.pid, entry, original)?)
+        Ok(())
     }
 
-    /// Replaces the host's instructions in the program and its loader. Unmaps the host's vDSO and its data,
-    /// whose sizes would move all later mappings.
-    fn prepare_areas(&self) -> Result<(), RunnerError> {
+    /// Unmaps the host's vDSO and its data, whose sizes would move all later mappings.
+    fn remove_host_vdso(&self) -> Result<(), RunnerError> {
         for area in memory_use::areas(self.pid, "maps")? {
             if area.name == "[vdso]" || area.name.starts_with("[vvar") {
                 // A host that seals these pages refuses, and its runs then have addresses of their own.
@@ -194,39 +205,7 @@ impl Tracee {
                     Sysno::munmap,
                     [area.addresses.start, area.length(), 0, 0, 0, 0],
                 )?;
-            } else if area.access.contains('x')
-                && (area.object.is_some() || area.name.starts_with('/'))
-            {
-                // Only the program can be a file in memory.
-                let path = area
-                    .object
-                    .map_or(area.name, |_| format!("/proc/{}/exe", self.pid));
-                self.replace_instructions(
-                    &File::open(to_host(&path))?,
-                    area.addresses,
-                    area.offset,
-                )?;
             }
-        }
-        Ok(())
-    }
-
-    /// Makes the [`host_instructions`] fault in the private mapping of `file` from `offset` on.
-    fn replace_instructions(
-        &self,
-        file: &File,
-        addresses: Range<u64>,
-        offset: u64,
-    ) -> Result<(), RunnerError> {
-        if !cpu::is_fixed() {
-            return Ok(());
-        }
-        let sites = host_instructions::sites_in(file)?;
-        let mapped = sites
-            .iter()
-            .filter_map(|site| Some(addresses.start + site.checked_sub(offset)?));
-        for address in mapped.filter(|it| addresses.contains(it)) {
-            self.patch(address, host_instructions::INVALID)?;
         }
         Ok(())
     }
@@ -437,7 +416,7 @@ impl Tracee {
     }
 
     /// Injects a call that takes address space. A limit of the host must not look like the program's failure.
-    fn allocate(
+    pub fn allocate(
         &self,
         number: Sysno,
         arguments: [u64; 6],
@@ -604,28 +583,11 @@ impl AddressSpace for Tracee {
     fn map(
         &self,
         file: &File,
+        host_path: Option<Arc<str>>,
         may_write: bool,
-        mut arguments: [u64; 6],
+        arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError> {
-        let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
-        self.write(SCRATCH_PAGE, path.as_bytes())?;
-        let access = if may_write {
-            libc::O_RDWR
-        } else {
-            libc::O_RDONLY
-        };
-        let descriptor = self.inject(Sysno::open, [SCRATCH_PAGE, access as u64, 0, 0, 0, 0])??;
-        arguments[4] = descriptor;
-        let address = self.allocate(Sysno::mmap, arguments)?;
-        self.inject(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
-        let [_, length, access, flags, _, offset] = arguments;
-        if let Ok(start) = address
-            && access as i32 & libc::PROT_EXEC != 0
-            && flags as i32 & libc::MAP_SHARED == 0
-        {
-            self.replace_instructions(file, start..start + length.next_multiple_of(PAGE), offset)?;
-        }
-        Ok(address)
+        self.open(file, host_path, may_write)?.map(arguments)
     }
 
     fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
@@ -633,7 +595,7 @@ impl AddressSpace for Tracee {
     }
 
     fn regions(&self) -> Result<Vec<Region>, RunnerError> {
-        Ok(memory_use::regions(self.pid)?)
+        Ok(memory_use::regions(self.pid, &self.mapped_names.borrow())?)
     }
 
     fn shared_regions(&self) -> Result<Vec<SharedRegion>, RunnerError> {

@@ -100,6 +100,18 @@ const FUNCTIONS: [(&str, &[&[u8]]); 3] = [
     ("__vdso_time", TIME),
 ];
 
+/// Returns the header of an ELF file, which this many program headers follow.
+pub(super) fn elf_header(kind: u16, entry: u64, segments: u16) -> Record {
+    Record::new()
+        .bytes(b"\x7fELF\x02\x01\x01")
+        .pad_to(16)
+        .shorts(&[kind, libc::EM_X86_64])
+        .ints(&[1])
+        .words(&[entry, 64, 0])
+        .ints(&[0])
+        .shorts(&[64, 56, segments, 64, 0, 0])
+}
+
 /// Returns the vDSO: an ELF shared object with the [`FUNCTIONS`].
 pub(super) fn image() -> Record {
     let (dt_hash, dt_strtab, dt_symtab, dt_strsz, dt_syment, dt_verdef) =
@@ -116,15 +128,7 @@ pub(super) fn image() -> Record {
         names.extend(name.bytes().chain([0]));
         code.extend(body);
     }
-    Record::new()
-        // The file header, and two program headers.
-        .bytes(b"\x7fELF\x02\x01\x01")
-        .pad_to(16)
-        .shorts(&[libc::ET_DYN, libc::EM_X86_64])
-        .ints(&[1])
-        .words(&[0, 64, 0])
-        .ints(&[0])
-        .shorts(&[64, 56, 2, 64, 0, 0])
+    elf_header(libc::ET_DYN, 0, 2)
         .ints(&[libc::PT_LOAD, libc::PF_R | libc::PF_X])
         .words(&[0, 0, 0, PAGE, PAGE, PAGE])
         .ints(&[libc::PT_DYNAMIC, libc::PF_R])

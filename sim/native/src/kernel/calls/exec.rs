@@ -2,55 +2,16 @@
 
 use std::rc::Rc;
 
-use nix::errno::Errno::{self, EACCES, ELOOP, ENOENT, ENOEXEC};
+use nix::errno::Errno::EACCES;
 
-use crate::error::RunnerError;
 use crate::kernel::arguments::{Address, Fd};
-use crate::kernel::call::{Call, Outcome, Stop, require};
-use crate::kernel::fs::inode::InodeId;
-use crate::kernel::fs::lookup::{self, FileArgument, Intent, PathAt};
-use crate::kernel::fs::{content, mapping};
+use crate::kernel::call::{Call, Outcome, Stop};
+use crate::kernel::fs::lookup::{FileArgument, PathAt};
+use crate::kernel::loading::{LoadedProgram, ProgramLoader};
 use crate::kernel::platform::Program;
 use crate::kernel::signals::IGNORE;
 use crate::kernel::timer::TimerKey;
-use crate::kernel::{Kernel, lifecycle, text};
-
-const INTERPRETERS_MAX: usize = 4;
-const FIRST_LINE_MAX: u64 = 255;
-
-/// Returns the binary that runs the file `inode`, and adds the interpreters of a script to the arguments.
-fn find_binary(
-    kernel: &mut Kernel,
-    call: &Call,
-    mut inode: InodeId,
-    program: &mut Program,
-) -> Outcome<InodeId> {
-    let mut script = program.path.clone();
-    for _ in 0..=INTERPRETERS_MAX {
-        require(kernel.fs.tree[inode].is_file(), EACCES)?;
-        kernel.fs.tree[inode].permits(libc::X_OK)?;
-        let start = text::decode(&content::read(&mut kernel.fs, inode, 0, FIRST_LINE_MAX)?);
-        if start.starts_with("\x7fELF") {
-            return Ok(inode);
-        }
-        let line = start
-            .strip_prefix("#!")
-            .and_then(|rest| rest.split(['\n', '\0']).next())
-            .ok_or(ENOEXEC)?;
-        let blank = [' ', '\t'];
-        let words = line
-            .trim_matches(blank)
-            .splitn(2, blank)
-            .map(|word| word.trim_matches(blank).to_owned());
-        program.arguments.splice(..1, words.chain([script]));
-        script = program.arguments[0].clone();
-        require(!script.is_empty(), ENOEXEC)?;
-        inode = lookup::resolve(kernel, call, Fd::CWD, &script, Intent::Follow)?
-            .inode
-            .ok_or(ENOENT)?;
-    }
-    Err(ELOOP.into())
-}
+use crate::kernel::{Kernel, lifecycle};
 
 pub(super) fn execveat(
     kernel: &mut Kernel,
@@ -87,23 +48,17 @@ pub(super) fn execveat(
     program
         .arguments
         .resize(program.arguments.len().max(1), String::new());
-    let (name, binary) = (
-        program.name(),
-        find_binary(kernel, call, inode, &mut program)?,
-    );
-    program.path = kernel.fs.tree.path_of(binary).unwrap_or(program.path);
-    let content = kernel.fs.tree[binary]
-        .host_path
-        .is_none()
-        .then(|| mapping::copy_of(&mut kernel.fs, binary))
-        .transpose()?;
-    let (space, registers) =
-        lifecycle::load(kernel, &program, content).map_err(|error| match error {
-            RunnerError::Execute(_, error) => {
-                Stop::Error(error.raw_os_error().map_or(ENOEXEC, Errno::from_raw))
-            }
-            other => other.into(),
-        })?;
+    let (name, directory) = (program.name(), kernel.tasks[call.process].directory);
+    let mut loader = ProgramLoader {
+        kernel,
+        call: Some(call),
+        directory,
+    };
+    let LoadedProgram {
+        space,
+        registers,
+        program,
+    } = loader.load(inode, program)?;
 
     // Nothing below fails or waits, so a failed `execve` leaves the old program as it was.
     let caller = &kernel.tasks[call.thread];
@@ -115,8 +70,7 @@ pub(super) fn execveat(
     kernel.tasks.add_thread(call.process.first_thread(), thread);
     let process = &mut kernel.tasks[call.process];
     let old_space = std::mem::replace(&mut process.space, space);
-    (process.executable, process.program, process.has_executed) =
-        (program.path.clone(), Rc::new(program), true);
+    (process.program, process.has_executed) = (Rc::new(program), true);
     process.actions.retain(|_, action| action.handler == IGNORE);
     process
         .timers

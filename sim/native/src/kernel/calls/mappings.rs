@@ -43,11 +43,15 @@ pub(super) fn mmap(
     let inode = file.inode().ok_or(ENODEV)?;
     let address = match (
         &kernel.fs.tree[inode].kind,
-        host::file_of(&kernel.fs.tree[inode])?,
+        host::file_of(&*kernel.fs.tree.host, &kernel.fs.tree[inode])?,
     ) {
-        (_, Some(host)) => call.memory.map(&host, false, arguments(flags))??,
+        (_, Some(host)) => {
+            let path = kernel.fs.tree[inode].host_path.clone();
+            call.memory.map(&host, path, false, arguments(flags))??
+        }
         (Kind::File(_), _) => call.memory.map(
             &*mapping::memory_of(&mut kernel.fs, inode, Some(id))?,
+            None,
             may_store,
             arguments(flags),
         )??,

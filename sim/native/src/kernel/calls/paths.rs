@@ -78,12 +78,12 @@ pub(super) fn openat(
         Kind::File(_) if writes => check_writable(kernel, call, id, "")?,
         _ => {}
     }
-    let inode = &mut kernel.fs.tree[id];
-    inode.permits(
+    let tree = &mut kernel.fs.tree;
+    tree[id].permits(
         if has(libc::O_WRONLY) { 0 } else { libc::R_OK } | if writes { libc::W_OK } else { 0 },
     )?;
-    inode.host_file = host::file_of(inode)?;
-    match inode.kind {
+    tree[id].host_file = host::file_of(&*tree.host, &tree[id])?;
+    match tree[id].kind {
         Kind::Fifo(_) => return open_fifo(kernel, call, id, flags),
         Kind::File(_) if has(libc::O_TRUNC) => content::resize(&mut kernel.fs, id, 0)?,
         _ => {}

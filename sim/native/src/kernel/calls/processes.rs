@@ -123,7 +123,6 @@ fn copy_process(kernel: &mut Kernel, parent_id: ProcessId, id: ProcessId, space:
         group: parent.group,
         session: parent.session,
         program: parent.program.clone(),
-        executable: parent.executable.clone(),
         descriptors: parent.descriptors.clone(),
         umask: parent.umask,
         limits: parent.limits,

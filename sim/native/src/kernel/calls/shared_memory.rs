@@ -119,7 +119,7 @@ pub(super) fn shmat(
     let memory = mapping::memory_of(&mut kernel.fs, inode, None)?;
     Ok(call
         .memory
-        .map(&memory, may_store, arguments)?
+        .map(&memory, None, may_store, arguments)?
         .map_err(|_| EINVAL)?)
 }
 

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::fs::File;
+use std::sync::Arc;
 
-use gdbstub::common::{Pid, Signal, Tid};
+use gdbstub::common::{Signal, Tid};
 use gdbstub::target::ext::auxv::{Auxv, AuxvOps};
 use gdbstub::target::ext::base::BaseOps;
 use gdbstub::target::ext::base::multithread::{
@@ -13,7 +15,7 @@ use gdbstub::target::ext::base::multithread::{
 use gdbstub::target::ext::breakpoints::{
     Breakpoints, BreakpointsOps, SwBreakpoint, SwBreakpointOps,
 };
-use gdbstub::target::ext::exec_file::{ExecFile, ExecFileOps};
+use gdbstub::target::ext::host_io::HostIoOps;
 use gdbstub::target::ext::thread_extra_info::{ThreadExtraInfo, ThreadExtraInfoOps};
 use gdbstub::target::{Target, TargetError, TargetResult};
 use gdbstub_arch::x86::X86_64_SSE;
@@ -21,6 +23,7 @@ use gdbstub_arch::x86::reg::X86_64CoreRegs;
 
 use crate::kernel::Kernel;
 use crate::kernel::arguments::Address;
+use crate::kernel::fs::host::Host;
 use crate::kernel::memory::Memory;
 use crate::kernel::tasks::{ProcessId, Thread, ThreadId};
 
@@ -31,6 +34,9 @@ const XMM_OFFSET: usize = 160;
 
 pub(super) struct Debuggee {
     memory: Memory,
+    pub host: Arc<dyn Host>,
+    /// The files that gdb has opened, by descriptor.
+    pub libraries: BTreeMap<u32, File>,
     /// As of the last stop.
     threads: BTreeMap<Tid, Thread>,
     pub breakpoints: BTreeSet<u64>,
@@ -53,9 +59,11 @@ fn fill(buffer: &mut [u8], bytes: &[u8], offset: u64, length: usize) -> usize {
 }
 
 impl Debuggee {
-    pub const fn new(memory: Memory) -> Self {
+    pub const fn new(memory: Memory, host: Arc<dyn Host>) -> Self {
         Self {
             memory,
+            host,
+            libraries: BTreeMap::new(),
             threads: BTreeMap::new(),
             breakpoints: BTreeSet::new(),
             stepping: None,
@@ -97,7 +105,7 @@ impl Target for Debuggee {
         Some(self)
     }
 
-    fn support_exec_file(&mut self) -> Option<ExecFileOps<'_, Self>> {
+    fn support_host_io(&mut self) -> Option<HostIoOps<'_, Self>> {
         Some(self)
     }
 
@@ -223,23 +231,6 @@ impl Auxv for Debuggee {
         Ok(fill(
             buffer,
             &self.memory.image().auxiliary_vector,
-            offset,
-            length,
-        ))
-    }
-}
-
-impl ExecFile for Debuggee {
-    fn get_exec_file(
-        &self,
-        _: Option<Pid>,
-        offset: u64,
-        length: usize,
-        buffer: &mut [u8],
-    ) -> TargetResult<usize, Self> {
-        Ok(fill(
-            buffer,
-            self.memory.image().executable.as_bytes(),
             offset,
             length,
         ))

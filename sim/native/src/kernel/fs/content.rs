@@ -41,7 +41,7 @@ pub(crate) fn read(fs: &mut FileSystem, id: InodeId, offset: u64, limit: u64) ->
         };
     }
     let mut bytes = vec![0; length];
-    match (fs.mappings.get(&id), host::file_of(inode)?) {
+    match (fs.mappings.get(&id), host::file_of(&*fs.tree.host, inode)?) {
         (Some(mapping), _) => fs
             .hardware
             .file(mapping.memory)

@@ -1,10 +1,13 @@
 //! The files with which every machine starts.
 
+use std::sync::Arc;
+
 use synod_adapter::Node;
 
+use super::host::Host;
 use super::inode::{Device, Inode, Kind, Volume};
 use super::tree::Tree;
-use super::{CONFIG, DATA, TEMPORARY};
+use super::{CONFIG, DATA, SYNOD, TEMPORARY, TEMPORARY_FOLDERS};
 use crate::kernel::net::{Network, address_of};
 use crate::kernel::platform::USER;
 
@@ -46,10 +49,10 @@ fn put_text(tree: &mut Tree, path: &str, text: &str) {
     );
 }
 
-pub(crate) fn new_tree() -> Tree {
-    let mut tree = Tree::of_host();
+pub(crate) fn new_tree(host: Arc<dyn Host>) -> Tree {
+    let mut tree = Tree::of_host(host);
     for (path, volume, permissions) in [
-        ("/synod", Volume::Memory, 0o755),
+        (SYNOD, Volume::Memory, 0o755),
         (DATA, Volume::Memory, 0o700),
         (CONFIG, Volume::Memory, 0o700),
         ("/dev", Volume::System, 0o755),
@@ -60,8 +63,9 @@ pub(crate) fn new_tree() -> Tree {
         let id = tree.put(path, Inode::directory().with_permissions(permissions));
         tree[id].volume = volume;
     }
-    // Programs are often installed in these folders of the host.
-    for path in [TEMPORARY, "/var/tmp", "/run"] {
+    let own = tree.find(SYNOD).expect("the folder was just made");
+    tree[own].host_path = Some(SYNOD.into());
+    for path in TEMPORARY_FOLDERS {
         let id = tree.put(path, Inode::directory().with_permissions(0o1777));
         (tree[id].volume, tree[id].host_path) = (Volume::Memory, Some(path.into()));
     }

@@ -3,7 +3,7 @@
 use nix::errno::Errno::{EFAULT, EISDIR, ELOOP, ENAMETOOLONG, ENOENT, ENOTDIR, EROFS};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::inode::{InodeId, Kind, Volume};
+use super::inode::{Inode, InodeId, Kind, Volume};
 use super::tree::Tree;
 use super::{DirectoryEntry, host, proc};
 use crate::kernel::arguments::{Fd, Text};
@@ -13,7 +13,6 @@ use crate::kernel::gaps::Gap;
 use crate::kernel::{Kernel, text};
 
 const NAME_MAX: usize = 255;
-const LINKS_MAX: u32 = 40;
 
 /// A name in a directory.
 pub(crate) struct Place {
@@ -139,7 +138,7 @@ pub(crate) fn resolve(
     };
     let place = Walk {
         kernel,
-        call,
+        call: Some(call),
         links: 0,
     }
     .along(start, path, intent)?;
@@ -154,9 +153,24 @@ pub(crate) fn resolve(
     Ok(place)
 }
 
+/// Returns the file to which `path` leads from the directory `start`. Without a `call`, `/proc` is empty.
+pub(in crate::kernel) fn follow_from(
+    kernel: &mut Kernel,
+    call: Option<&Call>,
+    start: InodeId,
+    path: &str,
+) -> Outcome<Option<InodeId>> {
+    let mut walk = Walk {
+        kernel,
+        call,
+        links: 0,
+    };
+    Ok(walk.along(start, path, Intent::Follow)?.inode)
+}
+
 struct Walk<'a> {
     kernel: &'a mut Kernel,
-    call: &'a Call,
+    call: Option<&'a Call>,
     links: u32,
 }
 
@@ -192,6 +206,15 @@ impl Walk<'_> {
             };
             match place.inode {
                 _ if intent == Intent::Create && has_slash => return Err(EISDIR.into()),
+                // A package creates a directory in `/run` for its server's lock files.
+                None if last_intent == Intent::Create
+                    && !tail.is_empty()
+                    && !tail.contains('/')
+                    && self.kernel.fs.tree[directory].host_path.as_deref() == Some(super::RUN) =>
+                {
+                    let made = Inode::directory().with_permissions(0o755);
+                    place.inode = Some(self.kernel.fs.tree.add_at(directory, name, made));
+                }
                 // The directory may exist where the server is installed, but could not be written here either.
                 None if matches!(last_intent, Intent::Write | Intent::Create)
                     && !tail.is_empty()
@@ -199,7 +222,7 @@ impl Walk<'_> {
                 {
                     let path = self.kernel.fs.tree.path_in(directory, rest);
                     return self.kernel.refuse(
-                        self.call,
+                        self.call.ok_or(ENOENT)?,
                         format!("to write {path}, which is outside the writable folders"),
                         ENOENT,
                     );
@@ -230,9 +253,9 @@ impl Walk<'_> {
         Ok(match name {
             "." => Some(directory),
             ".." => Some(tree[directory].parent).filter(|parent| tree.inodes.contains_key(parent)),
-            _ if tree[directory].volume == Volume::Proc => {
-                proc::child(self.kernel, self.call, directory, name)
-            }
+            _ if tree[directory].volume == Volume::Proc => self
+                .call
+                .and_then(|call| proc::child(self.kernel, call, directory, name)),
             _ if tree[directory].hides_host()
                 && matches!(intent, Intent::Write | Intent::Create | Intent::Change) =>
             {
@@ -249,7 +272,7 @@ impl Walk<'_> {
         match &self.kernel.fs.tree[inode].kind {
             Kind::Symlink(target) => {
                 self.links += 1;
-                require(self.links <= LINKS_MAX, ELOOP)?;
+                require(self.links <= host::LINKS_MAX, ELOOP)?;
                 *place = self.along(place.directory, &target.clone(), intent)?;
             }
             Kind::Descriptor(file) => {
@@ -265,11 +288,12 @@ impl Walk<'_> {
         // A number is a process or a descriptor that does not exist.
         if matches!(tree[directory].volume, Volume::Proc | Volume::System)
             && name.parse::<u64>().is_err()
+            && let Some(call) = self.call
         {
             let path = tree
                 .path_in(directory, rest)
-                .replace(&format!("/proc/{}/", self.call.process.0), "/proc/self/");
-            self.kernel.note_gap(self.call, Gap::Missing(path));
+                .replace(&format!("/proc/{}/", call.process.0), "/proc/self/");
+            self.kernel.note_gap(call, Gap::Missing(path));
         }
     }
 }
@@ -319,7 +343,7 @@ pub(crate) fn list(
     let mut entries = Vec::from_iter(own.map(|(name, id)| entry(name, id)));
     if let Some(path) = inode.host_path.as_ref().filter(|_| !inode.hides_host()) {
         entries.extend(
-            host::list(path)?
+            host::list(&*tree.host, path)?
                 .into_iter()
                 .filter(|entry| inode.child(&entry.name).is_none()),
         );

@@ -75,7 +75,7 @@ fn entry_of_thread(kernel: &mut Kernel, id: ThreadId, names: &[&str]) -> Option<
                 .collect(),
         ),
         ["cwd"] => Entry::Link(kernel.fs.tree.path_of(process.directory)?),
-        ["exe"] => Entry::Link(process.executable.clone()),
+        ["exe"] => Entry::Link(process.program.path.clone()),
         ["root"] => Entry::Link("/".to_owned()),
         ["fd"] => Entry::Directory(
             process

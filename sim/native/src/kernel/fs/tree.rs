@@ -1,8 +1,9 @@
 //! The inodes of a machine, and their names.
 
 use std::ops::{Index, IndexMut};
+use std::sync::Arc;
 
-use super::host;
+use super::host::{self, Host};
 use super::inode::{Inode, InodeId, Kind, Volume};
 use super::locks::Locks;
 use crate::kernel::table::Table;
@@ -12,13 +13,14 @@ use crate::kernel::table::Table;
 #[derive(Clone)]
 pub(crate) struct Tree {
     pub inodes: Table<Inode>,
+    pub host: Arc<dyn Host>,
 }
 
 impl Tree {
     pub const ROOT: InodeId = InodeId::FIRST;
 
     /// Returns a tree that shows the host's files.
-    pub fn of_host() -> Self {
+    pub fn of_host(host: Arc<dyn Host>) -> Self {
         let mut inodes = Table::default();
         inodes.add(Inode {
             volume: Volume::Host,
@@ -27,7 +29,7 @@ impl Tree {
             permissions: 0o755,
             ..Inode::directory()
         });
-        Self { inodes }
+        Self { inodes, host }
     }
 
     /// Puts `inode` at `path` in place of what is there, and creates the missing directories.
@@ -50,7 +52,7 @@ impl Tree {
     /// Returns the entry `name` of `directory`, which may be one of the host.
     pub fn child(&mut self, directory: InodeId, name: &str) -> nix::Result<Option<InodeId>> {
         match (self[directory].child(name), &self[directory].host_path) {
-            (None, Some(path)) => Ok(host::inode_at(&format!("{path}/{name}"))?
+            (None, Some(path)) => Ok(host::inode_at(&*self.host, &format!("{path}/{name}"))?
                 .map(|inode| self.add_at(directory, name, inode))),
             (known, _) => Ok(known),
         }
