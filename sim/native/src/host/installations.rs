@@ -22,6 +22,8 @@ const STANDARD_PROGRAMS: &[&str] = &[
     "printf", "readlink", "realpath", "rm", "sed", "seq", "setsid", "sleep", "sort", "stdbuf", "tail", "tee", "test",
     "timeout", "touch", "tr", "true", "wc", "wget", "xargs",
 ];
+/// How far below a hidden folder a copy of an installation is found.
+const COPY_DEPTH_MAX: usize = 4;
 const SYSTEM_PREFIXES: [&str; 3] = ["/", "/usr", "/usr/local"];
 /// The folders of a prefix that hold code and its data, and no configuration.
 const CODE_FOLDERS: [&str; 7] = ["bin", "sbin", "lib", "lib32", "lib64", "libexec", "share"];
@@ -146,6 +148,18 @@ impl Installations {
         if self.is_in_code_folder(path) {
             self.installed.extend(path.canonicalize());
         }
+    }
+
+    /// Shows each copy of a program's prefix in the hidden `folder`. A moved installation may still refer to its old place.
+    pub fn show_copies_in(&mut self, folder: &Path) {
+        let programs = self.installed.iter().filter_map(|it| {
+            let prefix = it.parent()?.parent().filter(|it| self.prefixes.contains(*it))?;
+            it.strip_prefix(prefix).ok().filter(|_| self.is_dedicated(prefix))
+        });
+        let programs = Vec::from_iter(programs);
+        let entries = walkdir::WalkDir::new(folder).max_depth(COPY_DEPTH_MAX).into_iter();
+        let folders = entries.flatten().filter(|it| it.file_type().is_dir()).map(|it| it.into_path());
+        self.shown.extend(folders.filter(|it| programs.iter().any(|program| it.join(program).is_file())));
     }
 
     pub fn hides(&self, path: &Path) -> bool {

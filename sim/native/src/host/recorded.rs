@@ -50,9 +50,22 @@ struct FileSource {
     mounts: Mounts,
     installations: Installations,
     bundle: Option<Bundle>,
+    /// The paths that were asked for, and exist, but were hidden.
+    hidden: BTreeSet<PathBuf>,
 }
 
 impl FileSource {
+    fn hides(&mut self, path: &str) -> bool {
+        let real = PathBuf::from(to_host(path));
+        if self.bundled(path).is_some() || !self.installations.hides(&real) {
+            return false;
+        }
+        if real.exists() && self.hidden.insert(real.clone()) {
+            self.installations.show_copies_in(&real);
+        }
+        self.installations.hides(&real)
+    }
+
     fn status(&mut self, path: &str) -> PathState {
         let bundled = self.bundle.as_ref().and_then(|it| it.status(path));
         bundled.unwrap_or_else(|| self.mounts.status(path))
@@ -120,18 +133,15 @@ struct Record {
     /// The inode, the length and the time with which each file was hashed.
     versions: BTreeMap<String, [u64; 4]>,
     programs: BTreeMap<String, Option<String>>,
-    /// The paths that were asked for, and exist, but are hidden.
-    hidden: BTreeSet<String>,
 }
 
 impl Record {
     fn answer(&mut self, path: &str) -> Option<&mut PathState> {
         if !self.answers.contains_key(path) {
-            let (source, real) = (&mut self.source, PathBuf::from(to_host(path)));
-            if source.bundled(path).is_none() && source.installations.hides(&real) {
-                self.hidden.extend(real.exists().then(|| path.to_owned()));
+            if self.source.hides(path) {
                 return None;
             }
+            let source = &mut self.source;
             let state = source.status(path);
             if let (PathState::Link { .. }, Some(real)) = (&state, source.mounts.real_path(path)) {
                 source.installations.add_link(&real);
@@ -155,6 +165,7 @@ impl RecordedHost {
             mounts: Mounts::new(folder, text),
             installations: Installations::new(folder),
             bundle,
+            hidden: BTreeSet::new(),
         };
         Self {
             folder: source.mounts.folder(),
@@ -164,7 +175,6 @@ impl RecordedHost {
                 untaken: BTreeSet::new(),
                 versions: BTreeMap::new(),
                 programs: BTreeMap::new(),
-                hidden: BTreeSet::new(),
             }),
         }
     }
@@ -197,7 +207,7 @@ impl RecordedHost {
     /// Returns what a run would find at `path`, with the parts that `earlier` has. It records nothing.
     pub fn probe(&self, path: &str, earlier: &PathState) -> HostFile {
         let source = &mut self.record().source;
-        let mut state = source.status(path);
+        let mut state = if source.hides(path) { PathState::Absent } else { source.status(path) };
         match &mut state {
             PathState::File { hash, .. } if earlier.hash().is_some() => *hash = source.hash(path),
             PathState::Directory { entries } if earlier.entries().is_some() => {
@@ -220,7 +230,9 @@ impl RecordedHost {
 
     /// Returns the host's temporary files that a program has looked for in vain.
     pub fn hidden_paths(&self) -> Vec<String> {
-        self.record().hidden.iter().cloned().collect()
+        let source = &self.record().source;
+        let hidden = source.hidden.iter().filter(|it| source.installations.hides(it));
+        hidden.map(|it| it.display().to_string()).collect()
     }
 }
 

@@ -113,10 +113,12 @@ fn large_mappings_are_adjacent_and_need_no_memory() {
         show(*moved);
         show(map(1ul << 40) != MAP_FAILED);
         show(map(1ul << 47) != MAP_FAILED);
+        for (long bytes = 4096; bytes <= 4 << 20; bytes <<= 10)
+            show(mmap(0, bytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_HUGETLB | MAP_NORESERVE, -1, 0) != MAP_FAILED);
     }"#;
     assert_eq!(
         results_of(source, [0]),
-        [["400000", "400000", "800000", "7", "1", "0"]]
+        [["400000", "400000", "800000", "7", "1", "0", "0", "0"]]
     );
 }
 

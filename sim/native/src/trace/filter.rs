@@ -18,8 +18,10 @@ const ARCHITECTURE: u32 = 4;
 const ADDRESS: u32 = 8;
 const ARGUMENTS: u32 = 16;
 
-/// BPF has no such test, so this one is that for "at least", with its jumps swapped.
-const BELOW: u32 = libc::BPF_JGE;
+/// Marks the opposite of a test, which BPF expresses by swapping the jumps.
+const NOT: u32 = 1 << 31;
+const BELOW: u32 = NOT | libc::BPF_JGE;
+const UNSET: u32 = NOT | BPF_JSET;
 
 const X86_64: u32 = 0xc000_003e;
 
@@ -29,6 +31,7 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     let call = |number: Sysno| (NUMBER, BPF_JEQ, number as u32);
     let third = |value: i32| (ARGUMENTS + 2 * 8, BPF_JEQ, value as u32);
     let is_anonymous = (ARGUMENTS + 3 * 8, BPF_JSET, libc::MAP_ANONYMOUS as u32);
+    let has_small_pages = (ARGUMENTS + 3 * 8, UNSET, libc::MAP_HUGETLB as u32);
     // A call is allowed if it passes all tests of one rule.
     let rules: &[&[(u32, u32, u32)]] = &[
         &[
@@ -53,7 +56,7 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     };
     let allocations: [&[(u32, u32, u32)]; 2] = [
         &[&[call(Sysno::mremap)][..], &is_small(2)].concat(),
-        &[&[call(Sysno::mmap), is_anonymous][..], &is_small(1)].concat(),
+        &[&[call(Sysno::mmap), is_anonymous, has_small_pages][..], &is_small(1)].concat(),
     ];
     let mut bytes = Vec::new();
     let mut emit = |code: u32, [if_true, if_false]: [usize; 2], operand: u32| {
@@ -68,12 +71,12 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
         for (index, (offset, test, operand)) in tests.iter().enumerate() {
             emit(BPF_LD | BPF_W | BPF_ABS, [0, 0], *offset);
             let next_rule = 2 * (tests.len() - index) - 1;
-            let skips = if *test == BELOW {
+            let skips = if test & NOT != 0 {
                 [next_rule, 0]
             } else {
                 [0, next_rule]
             };
-            emit(BPF_JMP | test, skips, *operand);
+            emit(BPF_JMP | test & !NOT, skips, *operand);
         }
         emit(BPF_RET, [0, 0], libc::SECCOMP_RET_ALLOW);
     }
@@ -81,7 +84,7 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     bytes
 }
 
-/// Returns the call at which a process has stopped, if only its size or `stops_allocations` has made it stop.
+/// Returns the call at which a process has stopped, if only its size, its huge pages or `stops_allocations` has made it stop.
 pub(super) fn allocation(registers: &Registers) -> Option<Sysno> {
     let is_anonymous = registers.r10 & libc::MAP_ANONYMOUS as u64 != 0;
     Sysno::new(registers.orig_rax as usize)

@@ -421,6 +421,10 @@ impl Tracee {
         number: Sysno,
         arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError> {
+        // The machine has reserved no huge pages, whatever the host has.
+        if number == Sysno::mmap && arguments[3] as i32 & libc::MAP_HUGETLB != 0 {
+            return Ok(Err(Errno::ENOMEM));
+        }
         let result = match number {
             Sysno::mmap if arguments[1] >= placement::LARGE_BYTES => self.map_large(arguments)?,
             Sysno::mremap if arguments[2] >= placement::LARGE_BYTES => {
