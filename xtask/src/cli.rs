@@ -9,7 +9,7 @@ use crate::cargo::{DevBuild, SynodOption};
 use crate::{
     archive, bench_server, browser, check_install, check_isolation, check_platforms,
     check_shared_build, ci, compare_builds, conformance, coverage, harness_template, instructions,
-    pgo, published_bugs, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
+    other_machine, pgo, published_bugs, real_bugs, run_in_workspace, subjects, textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -42,6 +42,8 @@ enum Task {
     CheckInstall,
     /// Compare the emulated kernel with Linux, on the test suites of CPython and Go
     Conformance(conformance::Arguments),
+    /// Replay runs of servers from their bundles in QEMU, with another kernel and other CPUs
+    OtherMachine(other_machine::Arguments),
     /// Search random schedules of in-memory replicas for a violation
     Explore(Forwarded),
     /// Visit every state of small, bounded models of the replicas
@@ -90,6 +92,7 @@ pub fn main() -> ExitCode {
         Task::CheckSharedBuild => check_shared_build::run(),
         Task::CheckInstall => check_install::run(root),
         Task::Conformance(arguments) => conformance::run(root, &arguments),
+        Task::OtherMachine(arguments) => other_machine::run(root, &arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
         Task::TextbookBugs(arguments) => textbook_bugs::run(root, &arguments),
         Task::Coverage(arguments) => coverage::run(root, &arguments),

@@ -22,6 +22,7 @@ mod findings;
 mod harness_template;
 mod instructions;
 mod llvm;
+mod other_machine;
 pub mod pgo;
 pub mod process;
 mod published_bugs;

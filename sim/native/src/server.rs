@@ -39,7 +39,7 @@ use crate::server_file::{self, KeyPaths, ServerFile, WireProtocol};
 use crate::server_inputs::ServerInputs;
 use crate::server_log::{self, Role};
 use crate::status::{self, Watch};
-use crate::trace::{TracingScope, cpu};
+use crate::trace::{TracingScope, cpu, has_unwatched_code};
 use crate::{antithesis, cpu_costs, setup, transcript};
 
 /// The reason why a server cannot be tested.
@@ -366,13 +366,17 @@ impl Runner for &Definition {
     }
 
     fn take_host_files(&self) -> HostManifest {
-        self.inputs.manifest(self.host.take_files())
+        self.inputs
+            .manifest(self.host.take_files(), has_unwatched_code())
     }
 
     fn probe_host_files(&self, earlier: &HostManifest) -> Option<HostManifest> {
         let files = earlier.files.iter();
         let files = files.map(|(path, it)| (path.clone(), self.host.probe(path, &it.state)));
-        Some(self.inputs.manifest(files.collect()))
+        Some(
+            self.inputs
+                .manifest(files.collect(), earlier.cpu_of_generated_code.is_some()),
+        )
     }
 
     fn open_host_file(&self, path: &str, hash: &str) -> io::Result<File> {

@@ -80,11 +80,17 @@ impl ServerInputs {
     }
 
     /// Returns the manifest of this server's `files`.
-    pub fn manifest(&self, files: BTreeMap<String, HostFile>) -> HostManifest {
+    pub fn manifest(
+        &self,
+        files: BTreeMap<String, HostFile>,
+        has_unwatched_code: bool,
+    ) -> HostManifest {
         HostManifest {
             server_file: self.text_hash.clone(),
             identity: self.identity.clone(),
             cpu: cpu::model().to_owned(),
+            cpu_of_generated_code: has_unwatched_code
+                .then(|| cpu::model_of_unwatched_code().to_owned()),
             files,
         }
     }

@@ -21,6 +21,7 @@ mod tracee;
 mod tracing_scope;
 mod vdso;
 mod vector_areas;
+mod watched_code;
 
 use std::fs::File;
 use std::rc::Rc;
@@ -32,6 +33,7 @@ use self::affinity::CpuPin;
 use self::sys::SharedClock;
 use self::tracee::Tracee;
 pub(crate) use self::tracing_scope::TracingScope;
+pub(crate) use self::watched_code::has_unwatched_code;
 use crate::error::RunnerError;
 use crate::kernel::elf_file::ElfFile;
 use crate::kernel::platform::{AddressSpace, Clock, CopiedMemory, Platform, Program, Registers};

@@ -151,7 +151,7 @@ impl HostFileRecorder {
             return Ok(());
         };
         let taken = take(&*runner);
-        if taken.files.is_empty() && !are_new {
+        if taken.is_empty() && !are_new {
             return Ok(());
         }
         let stored = StoredManifest::read(self.folder.path()).map_err(io::Error::other)?;

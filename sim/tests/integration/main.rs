@@ -35,6 +35,7 @@ mod schemas;
 mod script_steps;
 mod server_copies;
 mod server_files;
+mod server_hosts;
 mod server_mistakes;
 mod server_operator;
 mod server_recovery;

@@ -300,7 +300,17 @@ fn the_generated_server_file_is_valid() {
 #[expect(clippy::disallowed_methods, reason = "it waits for real processes")]
 fn no_process_survives_a_sigkill_of_synod() {
     let folder = server("(while :; do :; done)", "");
-    let script = folder.path().join("run.sh").display().to_string();
+    // Other tests run a script at the same fixed path.
+    let script = format!("run-{}.sh", std::process::id());
+    let [file, old, new] = ["server.toml", "run.sh", &script].map(|it| folder.path().join(it));
+    fs::write(
+        &file,
+        fs::read_to_string(&file)
+            .unwrap()
+            .replace("run.sh", &script),
+    )
+    .unwrap();
+    fs::rename(old, new).unwrap();
     let reaches = |count: usize| {
         (0..600).any(|_| {
             std::thread::sleep(Duration::from_millis(50));

@@ -132,6 +132,9 @@ pub struct HostManifest {
     pub identity: String,
     /// The CPU that programs see.
     pub cpu: String,
+    /// The CPU that generated code sees after its first instructions, if a program has had such code.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu_of_generated_code: Option<String>,
     /// By the path at which the server sees them.
     pub files: BTreeMap<String, HostFile>,
 }
@@ -148,12 +151,19 @@ pub struct HostDifference {
 }
 
 impl HostManifest {
+    /// Returns whether it says nothing about any run.
+    pub fn is_empty(&self) -> bool {
+        self.files.is_empty() && self.cpu_of_generated_code.is_none()
+    }
+
     /// Adds what `newer` knows, which prevails where the two differ. Returns whether that has changed anything.
     pub fn absorb(&mut self, newer: Self) -> bool {
-        if newer.files.is_empty() {
+        if newer.is_empty() {
             return false;
         }
-        let mut has_changed = false;
+        let cpu = newer.cpu_of_generated_code;
+        let mut has_changed = cpu.is_some() && cpu != self.cpu_of_generated_code;
+        self.cpu_of_generated_code = cpu.or(self.cpu_of_generated_code.take());
         for (path, file) in newer.files {
             let is_detailed = file.state != file.state.status();
             let is_news =
@@ -170,16 +180,21 @@ impl HostManifest {
 
     /// Compares the paths that both manifests have. Those of the server come first.
     pub fn differences(&self, other: &Self) -> Vec<HostDifference> {
+        let generated = [self, other].map(|it| it.cpu_of_generated_code.as_ref());
         let whole = [
             (
                 "the server file",
                 true,
-                &self.server_file,
-                &other.server_file,
+                self.server_file != other.server_file,
             ),
-            ("the CPU", false, &self.cpu, &other.cpu),
+            ("the CPU", false, self.cpu != other.cpu),
+            (
+                "the CPU of generated code",
+                false,
+                conflict(generated[0], generated[1]),
+            ),
         ];
-        let whole = whole.into_iter().filter(|(.., own, other)| own != other);
+        let whole = whole.into_iter().filter(|(.., differs)| *differs);
         let mut found = Vec::from_iter(whole.map(|(name, is_of_server, ..)| HostDifference {
             name: name.to_owned(),
             is_of_server,

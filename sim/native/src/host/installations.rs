@@ -153,13 +153,24 @@ impl Installations {
     /// Shows each copy of a program's prefix in the hidden `folder`. A moved installation may still refer to its old place.
     pub fn show_copies_in(&mut self, folder: &Path) {
         let programs = self.installed.iter().filter_map(|it| {
-            let prefix = it.parent()?.parent().filter(|it| self.prefixes.contains(*it))?;
-            it.strip_prefix(prefix).ok().filter(|_| self.is_dedicated(prefix))
+            let prefix = it
+                .parent()?
+                .parent()
+                .filter(|it| self.prefixes.contains(*it))?;
+            it.strip_prefix(prefix)
+                .ok()
+                .filter(|_| self.is_dedicated(prefix))
         });
         let programs = Vec::from_iter(programs);
-        let entries = walkdir::WalkDir::new(folder).max_depth(COPY_DEPTH_MAX).into_iter();
-        let folders = entries.flatten().filter(|it| it.file_type().is_dir()).map(|it| it.into_path());
-        self.shown.extend(folders.filter(|it| programs.iter().any(|program| it.join(program).is_file())));
+        let entries = walkdir::WalkDir::new(folder)
+            .max_depth(COPY_DEPTH_MAX)
+            .into_iter();
+        let folders = entries
+            .flatten()
+            .filter(|it| it.file_type().is_dir())
+            .map(|it| it.into_path());
+        self.shown
+            .extend(folders.filter(|it| programs.iter().any(|program| it.join(program).is_file())));
     }
 
     pub fn hides(&self, path: &Path) -> bool {

@@ -39,3 +39,35 @@ pub(super) fn open(path: &Path, time: i64) -> io::Result<File> {
     copy.write_all(&content)?;
     Ok(copy)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use super::*;
+
+    #[test]
+    fn only_a_module_that_is_up_to_date_gets_the_fixed_time() {
+        let folder = tempfile::tempdir().unwrap();
+        let (source, module) = (
+            folder.path().join("a.py"),
+            folder.path().join("__pycache__/a.cpython-311.pyc"),
+        );
+        fs::write(&source, "").unwrap();
+        fs::create_dir(module.parent().unwrap()).unwrap();
+        let real = source.metadata().unwrap().mtime() as u32;
+        for (flags, stored, expected) in [(0, real, 7), (0, real - 1, real - 1), (1, real, real)] {
+            fs::write(
+                &module,
+                [0, flags, stored, 0].map(u32::to_le_bytes).as_flattened(),
+            )
+            .unwrap();
+            let mut time = [0; 4];
+            open(&module, 7)
+                .unwrap()
+                .read_exact_at(&mut time, 8)
+                .unwrap();
+            assert_eq!(u32::from_le_bytes(time), expected);
+        }
+    }
+}

@@ -207,7 +207,11 @@ impl RecordedHost {
     /// Returns what a run would find at `path`, with the parts that `earlier` has. It records nothing.
     pub fn probe(&self, path: &str, earlier: &PathState) -> HostFile {
         let source = &mut self.record().source;
-        let mut state = if source.hides(path) { PathState::Absent } else { source.status(path) };
+        let mut state = if source.hides(path) {
+            PathState::Absent
+        } else {
+            source.status(path)
+        };
         match &mut state {
             PathState::File { hash, .. } if earlier.hash().is_some() => *hash = source.hash(path),
             PathState::Directory { entries } if earlier.entries().is_some() => {
@@ -231,7 +235,10 @@ impl RecordedHost {
     /// Returns the host's temporary files that a program has looked for in vain.
     pub fn hidden_paths(&self) -> Vec<String> {
         let source = &self.record().source;
-        let hidden = source.hidden.iter().filter(|it| source.installations.hides(it));
+        let hidden = source
+            .hidden
+            .iter()
+            .filter(|it| source.installations.hides(it));
         hidden.map(|it| it.display().to_string()).collect()
     }
 }

@@ -65,6 +65,31 @@ fn instructions_that_describe_the_host_give_fixed_results() {
 }
 
 #[test]
+fn generated_code_and_code_without_bounds_see_the_fixed_cpu() {
+    let source = r#"extern unsigned long unlisted(void);
+    asm(".text; unlisted: xor %ecx, %ecx; xgetbv; rdrand %rdx; add %rdx, %rax; ret");
+    // The same code.
+    const char code[] = "\x31\xc9\x0f\x01\xd0\x48\x0f\xc7\xf2\x48\x01\xd0\xc3";
+    unsigned long run(char *at) { return ((unsigned long (*)(void))at)(); }
+    int main(void) {
+        show(unlisted());
+        char *open = mmap(0, 8192, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        // pushf; popf; nop; ret
+        run(memcpy(open, "\x9c\x9d\x90\xc3", 4));
+        show(run(memcpy(open + 4090, code, sizeof code)));
+        char *sealed = mmap(0, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        memcpy(sealed + 4090, code, sizeof code);
+        mprotect(sealed, 8192, PROT_READ | PROT_EXEC);
+        show(run(sealed + 4090));
+        // A long loop ends the stepping: mov $1000000, %eax; 1: dec %eax; jnz 1b; ret.
+        show(run(memcpy(open, "\xb8\x40\x42\x0f\x00\xff\xc8\x75\xfc\xc3", 10)));
+    }"#;
+    let [first, again, other] = results_of(source, [1, 1, 2]);
+    assert_eq!((&first, &*first[3]), (&again, "0"));
+    assert!((0..3).all(|it| first[it] != other[it]), "{first:?}");
+}
+
+#[test]
 fn the_same_bytes_in_an_operand_or_a_table_stay() {
     let source = r#"extern unsigned table;
     asm(".text; table: .long 0xa20f");

@@ -111,18 +111,24 @@ pub(crate) fn model() -> &'static str {
     if is_fixed() { NAME } else { &HOST.model }
 }
 
-/// Says where programs see the host's CPU, unless that is nowhere.
+/// Returns the name of the CPU that code sees which the runner neither decodes nor steps through.
+pub(crate) fn model_of_unwatched_code() -> &'static str {
+    if has_cpuid_faults() {
+        model()
+    } else {
+        &HOST.model
+    }
+}
+
+/// Says that programs see the host's CPU, if they do.
 pub(crate) fn caveat() -> Option<String> {
-    if !is_fixed() {
-        let missing = HOST.missing.join("`, `");
-        return Some(format!(
+    let missing = HOST.missing.join("`, `");
+    (!is_fixed()).then(|| {
+        format!(
             "this CPU lacks `{missing}`, so programs see it in place of Synod's fixed CPU; one that uses RDRAND does not \
              repeat, and a failure may replay only on this model"
-        ));
-    }
-    let caveat = "this CPU lacks `cpuid_fault`, so generated code, such as Java's, and code without unwind \
-                  information see it in place of Synod's fixed CPU; a failure of such a program may replay only on this model";
-    (!has_cpuid_faults()).then(|| caveat.to_owned())
+        )
+    })
 }
 
 pub(super) fn info() -> String {

@@ -83,13 +83,22 @@ impl OpenedFile<'_> {
         names
             .borrow_mut()
             .insert(addresses.clone(), self.name.clone());
-        let is_code = access as i32 & libc::PROT_EXEC != 0 && flags as i32 & libc::MAP_SHARED == 0;
-        if is_code && cpu::is_fixed() {
-            let sites = host_instructions::sites_in(self.file)?;
-            let mapped = (sites.iter()).filter_map(|site| Some(start + site.checked_sub(offset)?));
-            for address in mapped.filter(|it| addresses.contains(it)) {
-                self.tracee.patch(address, host_instructions::INVALID)?;
-            }
+        let is_shared = flags as i32 & libc::MAP_SHARED != 0;
+        if access as i32 & libc::PROT_EXEC == 0 || is_shared || !cpu::is_fixed() {
+            self.tracee.on_protection(addresses, access, is_shared)?;
+            return Ok(Ok(start));
+        }
+        self.tracee
+            .on_protection(addresses.clone(), access, false)?;
+        let sites = host_instructions::sites_in(self.file)?;
+        let address_of = |site: &u64| {
+            Some(start + site.checked_sub(offset)?).filter(|it| addresses.contains(it))
+        };
+        for address in sites.certain.iter().filter_map(address_of) {
+            self.tracee.patch(address, host_instructions::INVALID)?;
+        }
+        for address in sites.possible.iter().filter_map(address_of) {
+            self.tracee.watch_page(address, access)?;
         }
         Ok(Ok(start))
     }

@@ -1,6 +1,6 @@
 //! The seccomp filter of a tracee.
 //!
-//! Linux performs only the calls that manage the process's own memory, except large mappings, and those that the runner
+//! Linux performs only the calls that manage the process's own memory, except for large or executable mappings, and those that the runner
 //! injects. Every other call stops the process, or fails if it has no tracer.
 
 use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_LD, BPF_RET, BPF_W};
@@ -32,6 +32,7 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     let third = |value: i32| (ARGUMENTS + 2 * 8, BPF_JEQ, value as u32);
     let is_anonymous = (ARGUMENTS + 3 * 8, BPF_JSET, libc::MAP_ANONYMOUS as u32);
     let has_small_pages = (ARGUMENTS + 3 * 8, UNSET, libc::MAP_HUGETLB as u32);
+    let is_data = (ARGUMENTS + 2 * 8, UNSET, libc::PROT_EXEC as u32);
     // A call is allowed if it passes all tests of one rule.
     let rules: &[&[(u32, u32, u32)]] = &[
         &[
@@ -42,10 +43,6 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
         &[call(Sysno::munmap)],
         &[call(Sysno::mprotect), third(libc::PROT_NONE)],
         &[call(Sysno::mprotect), third(libc::PROT_READ)],
-        &[
-            call(Sysno::mprotect),
-            third(libc::PROT_READ | libc::PROT_EXEC),
-        ],
         &[call(Sysno::madvise), third(libc::MADV_DONTNEED)],
         &[call(Sysno::madvise), third(libc::MADV_WIPEONFORK)],
         &[call(Sysno::madvise), third(libc::MADV_KEEPONFORK)],
@@ -56,7 +53,11 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     };
     let allocations: [&[(u32, u32, u32)]; 2] = [
         &[&[call(Sysno::mremap)][..], &is_small(2)].concat(),
-        &[&[call(Sysno::mmap), is_anonymous, has_small_pages][..], &is_small(1)].concat(),
+        &[
+            &[call(Sysno::mmap), is_anonymous, has_small_pages, is_data][..],
+            &is_small(1),
+        ]
+        .concat(),
     ];
     let mut bytes = Vec::new();
     let mut emit = |code: u32, [if_true, if_false]: [usize; 2], operand: u32| {
@@ -84,7 +85,7 @@ pub(super) fn program(injected: u64, stops_allocations: bool) -> Vec<u8> {
     bytes
 }
 
-/// Returns the call at which a process has stopped, if only its size, its huge pages or `stops_allocations` has made it stop.
+/// Returns the call at which a process has stopped, if only its arguments or `stops_allocations` has made it stop.
 pub(super) fn allocation(registers: &Registers) -> Option<Sysno> {
     let is_anonymous = registers.r10 & libc::MAP_ANONYMOUS as u64 != 0;
     Sysno::new(registers.orig_rax as usize)

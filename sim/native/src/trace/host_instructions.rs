@@ -65,10 +65,34 @@ impl Effect {
     }
 }
 
-/// Returns the offset of the [`ESCAPE`] of each such instruction in `file`. A file that is not ELF has none.
-pub(super) fn sites_in(file: &File) -> io::Result<Arc<[u64]>> {
+/// Offsets of the [`ESCAPE`] of such instructions.
+#[derive(Default)]
+pub(super) struct Sites {
+    pub certain: Vec<u64>,
+    /// The [candidates](candidates_in) outside all known functions, which may be data.
+    pub possible: Vec<u64>,
+}
+
+/// Returns each offset at which `code` has the bytes of such an instruction, apart from `lsl`. Its bytes are too common.
+pub(super) fn candidates_in(code: &[u8]) -> impl Iterator<Item = u64> {
+    let places = OPCODES.into_iter().flat_map(|opcode| {
+        let finder = memchr::memmem::Finder::new(&[ESCAPE, opcode]).into_owned();
+        Vec::from_iter(finder.find_iter(code))
+    });
+    places
+        .filter(|at| is_candidate(&code[*at..]))
+        .map(|at| at as u64)
+}
+
+fn is_candidate(code: &[u8]) -> bool {
+    let instruction = Decoder::new(64, code, DecoderOptions::NONE).decode();
+    Effect::of(&instruction).is_some_and(|it| it != Effect::SegmentLimit)
+}
+
+/// Returns the sites in `file`. A file that is not ELF has none.
+pub(super) fn sites_in(file: &File) -> io::Result<Arc<Sites>> {
     type Version = ([u64; 3], [i64; 2]);
-    static CACHE: Mutex<BTreeMap<Version, Arc<[u64]>>> = Mutex::new(BTreeMap::new());
+    static CACHE: Mutex<BTreeMap<Version, Arc<Sites>>> = Mutex::new(BTreeMap::new());
     let it = file.metadata()?;
     let version = (
         [it.dev(), it.ino(), it.len()],
@@ -89,21 +113,25 @@ pub(super) fn sites_in(file: &File) -> io::Result<Arc<[u64]>> {
         .clone())
 }
 
-fn find_sites(file: &[u8]) -> Vec<u64> {
+fn find_sites(file: &[u8]) -> Sites {
     let elf = ElfBytes::<LittleEndian>::minimal_parse(file).ok();
     let segments = Vec::from_iter(elf.and_then(|it| it.segments()).into_iter().flatten());
     let functions = Functions::of(file, &segments);
-    let mut sites = Vec::new();
+    let mut sites = Sites::default();
     for segment in segments
         .iter()
         .filter(|it| it.p_type == PT_LOAD && it.p_flags & PF_X != 0)
     {
         let code = functions.bytes_from(segment.p_vaddr).unwrap_or_default();
         for pattern in OPCODES.map(|opcode| [ESCAPE, opcode]) {
-            let places = memchr::memmem::find_iter(code, &pattern).map(|at| at as u64);
-            let real = places
-                .filter(|at| is_site(&functions, segment.p_vaddr.wrapping_add(*at)) == Some(true));
-            sites.extend(real.map(|at| segment.p_offset + at));
+            for at in memchr::memmem::find_iter(code, &pattern) {
+                let offset = segment.p_offset + at as u64;
+                match is_site(&functions, segment.p_vaddr.wrapping_add(at as u64)) {
+                    Some(true) => sites.certain.push(offset),
+                    None if is_candidate(&code[at..]) => sites.possible.push(offset),
+                    _ => {}
+                }
+            }
         }
     }
     sites
@@ -132,6 +160,7 @@ pub(super) fn emulate(
     registers: &mut Registers,
     random: &mut u64,
 ) -> bool {
+    // Only prefixes precede the opcode, so any other instruction stays what it is.
     if let Some(opcode) = code.iter_mut().find(|it| [ESCAPE, INVALID].contains(it)) {
         *opcode = ESCAPE;
     }

@@ -24,6 +24,7 @@ use super::file_mappings::MappedNames;
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
+use super::watched_code::WatchedCode;
 use super::{
     cpu, filter, first_stack, host_instructions, loader, memory_copy, memory_use, placement, sys,
     vdso,
@@ -44,6 +45,7 @@ const RESUME_FLAG: u64 = 1 << 16;
 
 /// The bit that a single step sets.
 const TRAP_FLAG: u64 = 1 << 8;
+const PUSH_FLAGS: u8 = 0x9c;
 /// The CPU time between two looks at a running process.
 const TICK: Duration = Duration::from_millis(10);
 /// From this tick on, the runner looks for a loop that it does not know. That takes tens of milliseconds.
@@ -68,6 +70,7 @@ pub(super) struct Tracee {
     name: Rc<str>,
     image: Image,
     pub mapped_names: RefCell<MappedNames>,
+    pub watched_code: RefCell<WatchedCode>,
     /// The registers with which calls are injected.
     injector: Registers,
     spin_limit: Duration,
@@ -140,6 +143,7 @@ impl Tracee {
         (child.image, child.injector) = (self.image.clone(), self.injector);
         (child.name, child.random) = (self.name.clone(), self.random.clone());
         child.mapped_names = self.mapped_names.clone();
+        child.watched_code = self.watched_code.clone();
         child.start_cpu_timer()?;
         Ok(child)
     }
@@ -171,6 +175,7 @@ impl Tracee {
             name: Rc::default(),
             image: Image::default(),
             mapped_names: RefCell::default(),
+            watched_code: RefCell::default(),
             injector: Registers::default(),
             spin_limit,
             vectors: RefCell::default(),
@@ -240,7 +245,11 @@ impl Tracee {
     }
 
     /// Makes a real system call in the process, and returns its result.
-    fn inject(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+    pub fn inject(
+        &self,
+        number: Sysno,
+        arguments: [u64; 6],
+    ) -> Result<nix::Result<u64>, RunnerError> {
         let [rdi, rsi, rdx, r10, r8, r9] = arguments;
         let mut registers = Registers {
             rax: number as u64,
@@ -382,13 +391,57 @@ impl Tracee {
         }
     }
 
-    /// Handles a trap that only some hosts cause, and that the kernel therefore must not see.
-    fn handle_hidden(&self, trap: Trap, registers: &mut Registers) -> Result<bool, RunnerError> {
+    /// Runs one instruction from `registers`. The process must not have stopped at a system call.
+    pub fn step_from(&self, registers: &mut Registers) -> Result<Step, RunnerError> {
+        registers.orig_rax = u64::MAX;
+        sys::set_registers(self.pid, registers)?;
+        let (step, before) = (self.step()?, *registers);
+        *registers = self.registers()?;
+        // After `popf`, Linux takes the flag of a step for the program's own.
+        registers.eflags &= !TRAP_FLAG | before.eflags;
+        // `pushf` has stored the flag that the step has set.
+        let (mut opcode, mut flags) = ([0], [0; 8]);
+        if registers.rsp == before.rsp.wrapping_sub(8)
+            && self.read(before.rip, &mut opcode).is_ok()
+            && opcode == [PUSH_FLAGS]
+        {
+            self.read(registers.rsp, &mut flags)?;
+            self.write(
+                registers.rsp,
+                &(u64::from_le_bytes(flags) & !TRAP_FLAG).to_le_bytes(),
+            )?;
+        }
+        if matches!(step, Step::Trapped(Trap::Call)) {
+            registers.r11 &= !TRAP_FLAG;
+        }
+        Ok(step)
+    }
+
+    /// Performs the next instruction if it is one of the [`host_instructions`].
+    pub fn emulate(&self, registers: &mut Registers) -> bool {
+        // The instruction may end where the mapping does, so a short read is enough.
+        let (mut code, mut random) = ([0; host_instructions::LENGTH_MAX], self.random.get());
+        _ = self.read(registers.rip, &mut code);
+        let is_emulated =
+            cpu::is_fixed() && host_instructions::emulate(code, registers, &mut random);
+        self.random.set(random);
+        is_emulated
+    }
+
+    /// Handles a trap that the kernel must not see, because the runner or the host has caused it. Returns any other.
+    fn handle_hidden(
+        &self,
+        trap: Trap,
+        registers: &mut Registers,
+    ) -> Result<Option<Trap>, RunnerError> {
+        let Some(trap) = self.step_through_watched(trap, registers)? else {
+            return Ok(None);
+        };
         match (trap, filter::allocation(registers)) {
             (Trap::Call, Some(number)) => {
-                registers.rax = self
-                    .allocate(number, registers.arguments())?
-                    .unwrap_or_else(|error| -(error as i64) as u64)
+                let result = self.perform(number, registers.arguments())?;
+                registers.rax = result.unwrap_or_else(|error| -(error as i64) as u64);
+                Ok(None)
             }
             (
                 Trap::Fault {
@@ -401,18 +454,9 @@ impl Tracee {
                     ..
                 },
                 _,
-            ) => {
-                // The instruction may end where the mapping does, so a short read is enough.
-                let (mut code, mut random) =
-                    ([0; host_instructions::LENGTH_MAX], self.random.get());
-                _ = self.read(registers.rip, &mut code);
-                let is_emulated = host_instructions::emulate(code, registers, &mut random);
-                self.random.set(random);
-                return Ok(is_emulated);
-            }
-            _ => return Ok(false),
+            ) if self.emulate(registers) => Ok(None),
+            _ => Ok(Some(trap)),
         }
-        Ok(true)
     }
 
     /// Injects a call that takes address space. A limit of the host must not look like the program's failure.
@@ -559,7 +603,7 @@ impl AddressSpace for Tracee {
         // A loop around `cpuid` must not escape the limit on spins.
         for _ in 0..HIDDEN_TRAPS_MAX {
             let trap = self.resume(registers)?;
-            if !self.handle_hidden(trap, registers)? {
+            if let Some(trap) = self.handle_hidden(trap, registers)? {
                 return Ok(trap);
             }
         }
@@ -595,7 +639,18 @@ impl AddressSpace for Tracee {
     }
 
     fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
-        self.inject(number, arguments)
+        let result = match number {
+            Sysno::mmap | Sysno::mremap => self.allocate(number, arguments)?,
+            _ => self.inject(number, arguments)?,
+        };
+        let [address, length, access, ..] = arguments;
+        let pages = |start: u64| start..start + length.next_multiple_of(PAGE);
+        match (number, result) {
+            (Sysno::mmap, Ok(start)) => self.on_protection(pages(start), access, false)?,
+            (Sysno::mprotect, Ok(_)) => self.on_mprotect(pages(address), access)?,
+            _ => {}
+        }
+        Ok(result)
     }
 
     fn regions(&self) -> Result<Vec<Region>, RunnerError> {
@@ -629,17 +684,10 @@ impl AddressSpace for Tracee {
         self.load(thread, None)?;
         // A step out of a skipped system call would end before any instruction.
         self.inject(Sysno::getpid, [0; 6])??;
-        registers.orig_rax = u64::MAX;
-        sys::set_registers(self.pid, registers)?;
-        let step = self.step()?;
-        *registers = self.registers()?;
-        let Step::Trapped(trap) = step else {
-            return Ok(None);
-        };
-        if trap == Trap::Call {
-            registers.r11 &= !TRAP_FLAG;
+        match self.step_from(registers)? {
+            Step::Trapped(trap) => self.handle_hidden(trap, registers),
+            Step::Done(_) => Ok(None),
         }
-        Ok((!self.handle_hidden(trap, registers)?).then_some(trap))
     }
 
     fn patch(&self, address: u64, byte: u8) -> nix::Result<u8> {

@@ -52,8 +52,7 @@ fn server_files_start_their_programs_as_the_release_did() {
         assert_eq!(expected.lines().count(), server_files.count());
         for (file, started) in expected.lines().map(|it| it.split_once(": ").unwrap()) {
             let result = run_with(&files, &["--server", file, "sweep"], &[("PATH", &path)]);
-            let folder = files.canonicalize().unwrap().display().to_string();
-            let started = started.replace("{folder}", &folder) + "\n";
+            let started = started.replace("{folder}", "/synod/folder/_/_/_/_") + "\n";
             assert_rejected(&result, 2, &[&started]);
             assert!(!result.stderr.contains("warning"), "{}", result.stderr);
         }

@@ -44,10 +44,7 @@ env.COLOUR"#);
     ];
     let result = run_with(&folder, &words, &[]);
     assert_eq!(result.status, Some(0), "{}", result.stderr);
-    let expected = format!(
-        "<one><two three><{AWKWARD}><{AWKWARD}><{}>",
-        folder.display()
-    );
+    let expected = format!("<one><two three><{AWKWARD}><{AWKWARD}></synod/folder/_/_/_/_>");
     assert!(result.stdout.contains(&expected), "{}", result.stdout);
 }
 
