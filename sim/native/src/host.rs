@@ -13,4 +13,4 @@ mod recorded;
 pub use self::bundle::Bundle;
 pub(crate) use self::installations::is_standard_program;
 pub(crate) use self::real::RealHost;
-pub(crate) use self::recorded::RecordedHost;
+pub(crate) use self::recorded::{RecordedHost, feed};

@@ -1,7 +1,7 @@
 //! What identifies a server before it runs: its file, its programs, and the files that it names.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use synod_adapter::internal::{HostFile, HostManifest};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use crate::error::RunnerError;
-use crate::host::is_standard_program;
+use crate::host::{feed, is_standard_program};
 use crate::kernel::fs::host;
 use crate::server_file::placeholders::Placeholders;
 use crate::trace::cpu;
@@ -45,7 +45,7 @@ fn programs(replica: &Placeholders<'_>) -> Result<Vec<PathBuf>, RunnerError> {
 fn hash_files(paths: &[PathBuf]) -> io::Result<String> {
     let mut hasher = Xxh3::new();
     for path in paths {
-        hasher.update(&fs::read(path)?);
+        feed(&mut hasher, &File::open(path)?)?;
     }
     Ok(format!("{:016x}", hasher.digest()))
 }

@@ -227,19 +227,33 @@ pub(crate) fn printable(bytes: &[u8]) -> String {
 /// Looks for the pattern's leading words first. Most lines lack them, and `regex_lite` has no such shortcut.
 fn matches(pattern: &Regex, line: &str) -> bool {
     let text = pattern.as_str();
-    let is_literal = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b' ';
-    // A repetition may follow the last character.
-    let required = &text[..text
-        .bytes()
-        .take_while(is_literal)
-        .count()
-        .saturating_sub(1)];
-    (text.contains('|') || line.contains(required)) && pattern.is_match(line)
+    let may_match = |branch: &str| {
+        let is_literal = |byte: &u8| byte.is_ascii_alphanumeric() || b" \":-_=,".contains(byte);
+        // A repetition may follow the last character.
+        let length = branch.bytes().take_while(is_literal).count();
+        line.contains(&branch[..length.saturating_sub(1)])
+    };
+    // Without groups, classes and escapes, each `|` separates two branches.
+    let may_match = match text.contains('|') {
+        true => text.contains(['(', '[', '\\']) || text.split('|').any(may_match),
+        false => may_match(text),
+    };
+    may_match && pattern.is_match(line)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_shortcut_agrees_with_the_pattern() {
+        for text in ["ab?c", "xy|\"a\":c*", "(?i)xy|AC", "x[|]y|a{0}c", "xy|", "xy\\|z|ac"] {
+            let pattern = Regex::new(text).unwrap();
+            for line in ["ac", "\"a\":", "x|y", "b"] {
+                assert_eq!(matches(&pattern, line), pattern.is_match(line), "{text} {line}");
+            }
+        }
+    }
 
     #[test]
     fn the_cause_of_an_exit_precedes_its_stack_trace() {

@@ -35,14 +35,20 @@ enum ContentError {
     Damaged(String, PathBuf),
 }
 
-/// Returns the hash of the content of `file`, as a manifest has it.
-fn hash_of(file: &File) -> io::Result<String> {
-    let (mut hasher, mut buffer, mut offset) = (Xxh3::new(), vec![0; 1 << 16], 0);
+/// Passes the content of `file` to `hasher`.
+pub(crate) fn feed(hasher: &mut Xxh3, file: &File) -> io::Result<()> {
+    let (mut buffer, mut offset) = (vec![0; 1 << 16], 0);
     while let count @ 1.. = file.read_at(&mut buffer, offset)? {
         hasher.update(&buffer[..count]);
         offset += count as u64;
     }
-    Ok(format!("{:032x}", hasher.digest128()))
+    Ok(())
+}
+
+/// Returns the hash of the content of `file`, as a manifest has it.
+fn hash_of(file: &File) -> io::Result<String> {
+    let mut hasher = Xxh3::new();
+    feed(&mut hasher, file).map(|()| format!("{:032x}", hasher.digest128()))
 }
 
 /// The files of this host, or of a bundle where that has them.

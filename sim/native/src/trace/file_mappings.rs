@@ -53,6 +53,19 @@ impl Tracee {
         name: Option<Arc<str>>,
         may_write: bool,
     ) -> Result<OpenedFile<'a>, RunnerError> {
+        let opened = |descriptor| OpenedFile {
+            tracee: self,
+            file,
+            name: name.clone(),
+            descriptor,
+        };
+        // A dynamic loader maps each library in four parts.
+        if let Some((last, descriptor)) = self.last_opened.take() {
+            if name.as_ref() == Some(&last) {
+                return Ok(opened(descriptor));
+            }
+            self.perform(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
+        }
         let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
         self.write(SCRATCH_PAGE, path.as_bytes())?;
         let access = if may_write {
@@ -60,12 +73,7 @@ impl Tracee {
         } else {
             libc::O_RDONLY
         };
-        Ok(OpenedFile {
-            tracee: self,
-            file,
-            name,
-            descriptor: self.perform(Sysno::open, [SCRATCH_PAGE, access as u64, 0, 0, 0, 0])??,
-        })
+        Ok(opened(self.perform(Sysno::open, [SCRATCH_PAGE, access as u64, 0, 0, 0, 0])??))
     }
 }
 
@@ -106,7 +114,10 @@ impl OpenedFile<'_> {
 
 impl Drop for OpenedFile<'_> {
     fn drop(&mut self) {
-        // This fails only once the process is gone, which its next step reports.
-        _ = (self.tracee).perform(Sysno::close, [self.descriptor, 0, 0, 0, 0, 0]);
+        match self.name.take() {
+            Some(name) => *self.tracee.last_opened.borrow_mut() = Some((name, self.descriptor)),
+            // This fails only once the process is gone, which its next step reports.
+            None => _ = (self.tracee).perform(Sysno::close, [self.descriptor, 0, 0, 0, 0, 0]),
+        }
     }
 }

@@ -70,6 +70,8 @@ pub(super) struct Tracee {
     name: Rc<str>,
     image: Image,
     pub mapped_names: RefCell<MappedNames>,
+    /// The path and the descriptor of the host's file that is still open in the process.
+    pub last_opened: RefCell<Option<(Arc<str>, u64)>>,
     pub watched_code: RefCell<WatchedCode>,
     /// The registers with which calls are injected.
     injector: Registers,
@@ -143,6 +145,7 @@ impl Tracee {
         (child.image, child.injector) = (self.image.clone(), self.injector);
         (child.name, child.random) = (self.name.clone(), self.random.clone());
         child.mapped_names = self.mapped_names.clone();
+        child.last_opened = self.last_opened.clone();
         child.watched_code = self.watched_code.clone();
         child.start_cpu_timer()?;
         Ok(child)
@@ -175,6 +178,7 @@ impl Tracee {
             name: Rc::default(),
             image: Image::default(),
             mapped_names: RefCell::default(),
+            last_opened: RefCell::default(),
             watched_code: RefCell::default(),
             injector: Registers::default(),
             spin_limit,
