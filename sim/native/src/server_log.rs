@@ -247,10 +247,21 @@ mod tests {
 
     #[test]
     fn the_shortcut_agrees_with_the_pattern() {
-        for text in ["ab?c", "xy|\"a\":c*", "(?i)xy|AC", "x[|]y|a{0}c", "xy|", "xy\\|z|ac"] {
+        for text in [
+            "ab?c",
+            "xy|\"a\":c*",
+            "(?i)xy|AC",
+            "x[|]y|a{0}c",
+            "xy|",
+            "xy\\|z|ac",
+        ] {
             let pattern = Regex::new(text).unwrap();
             for line in ["ac", "\"a\":", "x|y", "b"] {
-                assert_eq!(matches(&pattern, line), pattern.is_match(line), "{text} {line}");
+                assert_eq!(
+                    matches(&pattern, line),
+                    pattern.is_match(line),
+                    "{text} {line}"
+                );
             }
         }
     }

@@ -5,7 +5,6 @@
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use tempfile::TempDir;
 
@@ -118,7 +117,7 @@ fn paths_times_and_modes_of_the_host_do_not_matter() {
     let replay = ci.find_failure("-j 1", "out");
     assert!(!ci.path("out/bundle").exists());
     let program = File::open(laptop.path("server/bin/demo-server")).unwrap();
-    program.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+    program.set_modified(std::time::UNIX_EPOCH).unwrap();
     program
         .set_permissions(fs::Permissions::from_mode(0o500))
         .unwrap();

@@ -164,7 +164,10 @@ impl HostManifest {
         let cpu = newer.cpu_of_generated_code;
         let mut has_changed = cpu.is_some() && cpu != self.cpu_of_generated_code;
         self.cpu_of_generated_code = cpu.or(self.cpu_of_generated_code.take());
-        for (path, file) in newer.files {
+        for (path, mut file) in newer.files {
+            // Another process may have met the link that makes the file part of an installation.
+            let same = self.files.get(&path).filter(|old| old.state == file.state);
+            file.publishable |= same.is_some_and(|old| old.publishable);
             let is_detailed = file.state != file.state.status();
             let is_news =
                 |old: &HostFile| *old != file && (is_detailed || old.state.status() != file.state);

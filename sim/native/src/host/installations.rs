@@ -27,8 +27,8 @@ const COPY_DEPTH_MAX: usize = 4;
 const SYSTEM_PREFIXES: [&str; 3] = ["/", "/usr", "/usr/local"];
 /// The folders of a prefix that hold code and its data, and no configuration.
 const CODE_FOLDERS: [&str; 7] = ["bin", "sbin", "lib", "lib32", "lib64", "libexec", "share"];
-/// The files outside those that say where libraries are.
-const LIBRARY_INDEXES: [&str; 3] = ["ld.so.cache", "ld.so.preload", "pyvenv.cfg"];
+/// The files outside those that say which libraries to load.
+const LIBRARY_SETTINGS: [&str; 4] = ["ld.so.cache", "ld.so.preload", "openssl.cnf", "pyvenv.cfg"];
 /// For each runtime, the folders with the packages that a server may consist of.
 const PACKAGE_FOLDERS: [(&str, &str); 3] = [
     ("python", "site-packages"),
@@ -224,7 +224,7 @@ impl Installations {
         let is_installed = self.installed.contains(path) || path.ancestors().any(is_in_prefix);
         let is_public = || path.metadata().is_ok_and(|it| it.mode() & 0o004 != 0);
         self.is_in_code_folder(path)
-            || LIBRARY_INDEXES.contains(&name_of(path))
+            || LIBRARY_SETTINGS.contains(&name_of(path))
             || is_installed && is_public()
             || is_binary(path)
     }

@@ -10,7 +10,7 @@ use syscalls::Sysno;
 
 use super::tracee::Tracee;
 use super::vdso::SCRATCH_PAGE;
-use super::{cpu, host_instructions};
+use super::{cpu, host_instructions, placement, watched_code};
 use crate::error::RunnerError;
 use crate::kernel::memory::PAGE;
 use crate::kernel::platform::AddressSpace;
@@ -45,36 +45,37 @@ pub(super) struct OpenedFile<'a> {
     descriptor: u64,
 }
 
-impl Tracee {
-    /// Opens `file` in the process. `name` is the path of a file of the host.
-    pub(super) fn open<'a>(
-        &'a self,
-        file: &'a File,
-        name: Option<Arc<str>>,
-        may_write: bool,
-    ) -> Result<OpenedFile<'a>, RunnerError> {
-        let opened = |descriptor| OpenedFile {
-            tracee: self,
-            file,
-            name: name.clone(),
-            descriptor,
-        };
-        // A dynamic loader maps each library in four parts.
-        if let Some((last, descriptor)) = self.last_opened.take() {
-            if name.as_ref() == Some(&last) {
-                return Ok(opened(descriptor));
-            }
-            self.perform(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
+/// Opens `file` in the process. `name` is the path of a file of the host.
+pub(super) fn open<'a>(
+    tracee: &'a Tracee,
+    file: &'a File,
+    name: Option<Arc<str>>,
+    may_write: bool,
+) -> Result<OpenedFile<'a>, RunnerError> {
+    let opened = |descriptor| OpenedFile {
+        tracee,
+        file,
+        name: name.clone(),
+        descriptor,
+    };
+    // A dynamic loader maps each library in four parts.
+    if let Some((last, descriptor)) = tracee.last_opened.take() {
+        if name.as_ref() == Some(&last) {
+            return Ok(opened(descriptor));
         }
-        let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
-        self.write(SCRATCH_PAGE, path.as_bytes())?;
-        let access = if may_write {
-            libc::O_RDWR
-        } else {
-            libc::O_RDONLY
-        };
-        Ok(opened(self.perform(Sysno::open, [SCRATCH_PAGE, access as u64, 0, 0, 0, 0])??))
+        tracee.perform(Sysno::close, [descriptor, 0, 0, 0, 0, 0])??;
     }
+    let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
+    tracee.write(SCRATCH_PAGE, path.as_bytes())?;
+    let access = if may_write {
+        libc::O_RDWR
+    } else {
+        libc::O_RDONLY
+    };
+    Ok(opened(tracee.perform(
+        Sysno::open,
+        [SCRATCH_PAGE, access as u64, 0, 0, 0, 0],
+    )??))
 }
 
 impl OpenedFile<'_> {
@@ -82,7 +83,7 @@ impl OpenedFile<'_> {
     pub fn map(&self, mut arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
         arguments[4] = self.descriptor;
         let [_, length, access, flags, _, offset] = arguments;
-        let start = match self.tracee.allocate(Sysno::mmap, arguments)? {
+        let start = match placement::allocate(self.tracee, Sysno::mmap, arguments)? {
             Ok(start) => start,
             error => return Ok(error),
         };
@@ -93,11 +94,10 @@ impl OpenedFile<'_> {
             .insert(addresses.clone(), self.name.clone());
         let is_shared = flags as i32 & libc::MAP_SHARED != 0;
         if access as i32 & libc::PROT_EXEC == 0 || is_shared || !cpu::is_fixed() {
-            self.tracee.on_protection(addresses, access, is_shared)?;
+            watched_code::on_protection(self.tracee, addresses, access, is_shared)?;
             return Ok(Ok(start));
         }
-        self.tracee
-            .on_protection(addresses.clone(), access, false)?;
+        watched_code::on_protection(self.tracee, addresses.clone(), access, false)?;
         let sites = host_instructions::sites_in(self.file)?;
         let address_of = |site: &u64| {
             Some(start + site.checked_sub(offset)?).filter(|it| addresses.contains(it))
@@ -106,7 +106,7 @@ impl OpenedFile<'_> {
             self.tracee.patch(address, host_instructions::INVALID)?;
         }
         for address in sites.possible.iter().filter_map(address_of) {
-            self.tracee.watch_page(address, access)?;
+            watched_code::watch_page(self.tracee, address, access)?;
         }
         Ok(Ok(start))
     }

@@ -16,6 +16,7 @@ use syscalls::Sysno;
 use super::first_stack::STACK_END;
 use super::tracee::Tracee;
 use super::vdso::{self, INJECTOR_CODE};
+use super::{file_mappings, placement};
 use crate::error::RunnerError;
 use crate::kernel::elf_file::{ElfFile, SEGMENT_HEADER_BYTES};
 use crate::kernel::memory::PAGE;
@@ -119,15 +120,17 @@ fn map_file(tracee: &Tracee, elf: &ElfFile, base: u64) -> Result<nix::Result<u64
     let lowest = pages().map(|it| it.start).min().unwrap_or(0);
     let length = pages().map(|it| it.end).max().unwrap_or(0) - lowest;
     let start = match (elf.header.e_type, base) {
-        (ET_DYN, 0) => match tracee.allocate(Sysno::mmap, [0, length, 0, ANONYMOUS, 0, 0])? {
-            Ok(start) => start,
-            error => return Ok(error),
-        },
+        (ET_DYN, 0) => {
+            match placement::allocate(tracee, Sysno::mmap, [0, length, 0, ANONYMOUS, 0, 0])? {
+                Ok(start) => start,
+                error => return Ok(error),
+            }
+        }
         (ET_DYN, _) => base,
         _ => lowest,
     };
     let bias = start.wrapping_sub(lowest);
-    let file = tracee.open(&elf.file, elf.host_path.clone(), false)?;
+    let file = file_mappings::open(tracee, &elf.file, elf.host_path.clone(), false)?;
     for segment in elf.loads() {
         let (address, access) = (segment.p_vaddr - lowest + start, access_of(segment));
         let mut stored = pages_of(address, segment.p_filesz);
@@ -159,7 +162,7 @@ fn map_file(tracee: &Tracee, elf: &ElfFile, base: u64) -> Result<nix::Result<u64
                 0,
                 0,
             ];
-            if let error @ Err(_) = tracee.allocate(Sysno::mmap, arguments)? {
+            if let error @ Err(_) = placement::allocate(tracee, Sysno::mmap, arguments)? {
                 return Ok(error);
             }
         }

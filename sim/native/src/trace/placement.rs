@@ -4,7 +4,15 @@
 //! small one, that holds in every version. Depending on its version and file system, it aligns a large one to
 //! a huge page, and compares the size with the host's memory.
 
+use std::io;
 use std::ops::Range;
+
+use nix::errno::Errno;
+use syscalls::Sysno;
+
+use super::memory_use;
+use super::tracee::Tracee;
+use crate::error::RunnerError;
 
 use crate::kernel::memory::PAGE;
 
@@ -14,7 +22,7 @@ pub(super) const LARGE_BYTES: u64 = 2 << 20;
 const MAPPABLE: Range<u64> = 1 << 16..0x7fff_f7ff_f000;
 
 /// Returns the address for `length` bytes, if there is room. `taken` is in ascending order.
-pub(super) fn choose(taken: &[Range<u64>], hint: u64, length: u64) -> Option<u64> {
+fn choose(taken: &[Range<u64>], hint: u64, length: u64) -> Option<u64> {
     let length = length.checked_next_multiple_of(PAGE)?;
     let is_free = |start: &u64| {
         let end = start.saturating_add(length);
@@ -26,6 +34,63 @@ pub(super) fn choose(taken: &[Range<u64>], hint: u64, length: u64) -> Option<u64
     std::iter::once(hint & !(PAGE - 1))
         .chain(below)
         .find(is_free)
+}
+
+/// Injects a call that takes address space. A limit of the host must not look like the program's failure.
+pub(super) fn allocate(
+    tracee: &Tracee,
+    number: Sysno,
+    arguments: [u64; 6],
+) -> Result<nix::Result<u64>, RunnerError> {
+    // The machine has reserved no huge pages, whatever the host has.
+    if number == Sysno::mmap && arguments[3] as i32 & libc::MAP_HUGETLB != 0 {
+        return Ok(Err(Errno::ENOMEM));
+    }
+    let result = match number {
+        Sysno::mmap if arguments[1] >= LARGE_BYTES => map_large(tracee, arguments)?,
+        Sysno::mremap if arguments[2] >= LARGE_BYTES => remap_large(tracee, arguments)?,
+        _ => tracee.inject(number, arguments)?,
+    };
+    let limit = (result == Err(Errno::ENOMEM))
+        .then(memory_use::address_space_limit)
+        .flatten();
+    limit.map_or(Ok(result), |bytes| {
+        Err(RunnerError::AddressSpaceLimit(bytes))
+    })
+}
+
+fn free_address(tracee: &Tracee, hint: u64, length: u64) -> io::Result<Option<u64>> {
+    let areas = memory_use::areas(tracee.pid, "maps")?;
+    let taken = Vec::from_iter(areas.into_iter().map(|it| it.addresses));
+    Ok(choose(&taken, hint, length))
+}
+
+fn map_large(tracee: &Tracee, mut arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+    let [hint, length, _, flags, ..] = &mut arguments;
+    *flags |= libc::MAP_NORESERVE as u64;
+    // Linux takes a hint that is free, and refuses a length for which no address is.
+    if *flags as i32 & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) == 0 {
+        *hint = free_address(tracee, *hint, *length)?.unwrap_or(0);
+    }
+    tracee.inject(Sysno::mmap, arguments)
+}
+
+fn remap_large(tracee: &Tracee, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
+    let [address, old_length, length, flags, ..] = arguments;
+    if flags != libc::MREMAP_MAYMOVE as u64 {
+        return tracee.inject(Sysno::mremap, arguments);
+    }
+    let in_place = tracee.inject(Sysno::mremap, [address, old_length, length, 0, 0, 0])?;
+    if in_place == Err(Errno::ENOMEM)
+        && let Some(target) = free_address(tracee, 0, length)?
+    {
+        let flags = flags | libc::MREMAP_FIXED as u64;
+        return tracee.inject(
+            Sysno::mremap,
+            [address, old_length, length, flags, target, 0],
+        );
+    }
+    Ok(in_place)
 }
 
 #[cfg(test)]

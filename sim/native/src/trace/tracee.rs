@@ -20,11 +20,11 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::file_mappings::MappedNames;
+use super::file_mappings::{self, MappedNames};
 use super::spin::{self, Step};
 use super::vdso::{CLOCK_PAGE, INJECTOR, SCRATCH_PAGE, VDSO_PAGE};
 use super::vector_areas::{self, DISCARDED, VectorAreas};
-use super::watched_code::WatchedCode;
+use super::watched_code::{self, WatchedCode};
 use super::{
     cpu, filter, first_stack, host_instructions, loader, memory_copy, memory_use, placement, sys,
     vdso,
@@ -438,7 +438,7 @@ impl Tracee {
         trap: Trap,
         registers: &mut Registers,
     ) -> Result<Option<Trap>, RunnerError> {
-        let Some(trap) = self.step_through_watched(trap, registers)? else {
+        let Some(trap) = watched_code::step_through_watched(self, trap, registers)? else {
             return Ok(None);
         };
         match (trap, filter::allocation(registers)) {
@@ -463,65 +463,6 @@ impl Tracee {
         }
     }
 
-    /// Injects a call that takes address space. A limit of the host must not look like the program's failure.
-    pub fn allocate(
-        &self,
-        number: Sysno,
-        arguments: [u64; 6],
-    ) -> Result<nix::Result<u64>, RunnerError> {
-        // The machine has reserved no huge pages, whatever the host has.
-        if number == Sysno::mmap && arguments[3] as i32 & libc::MAP_HUGETLB != 0 {
-            return Ok(Err(Errno::ENOMEM));
-        }
-        let result = match number {
-            Sysno::mmap if arguments[1] >= placement::LARGE_BYTES => self.map_large(arguments)?,
-            Sysno::mremap if arguments[2] >= placement::LARGE_BYTES => {
-                self.remap_large(arguments)?
-            }
-            _ => self.inject(number, arguments)?,
-        };
-        let limit = (result == Err(Errno::ENOMEM))
-            .then(memory_use::address_space_limit)
-            .flatten();
-        limit.map_or(Ok(result), |bytes| {
-            Err(RunnerError::AddressSpaceLimit(bytes))
-        })
-    }
-
-    fn free_address(&self, hint: u64, length: u64) -> io::Result<Option<u64>> {
-        let areas = memory_use::areas(self.pid, "maps")?;
-        let taken = Vec::from_iter(areas.into_iter().map(|it| it.addresses));
-        Ok(placement::choose(&taken, hint, length))
-    }
-
-    fn map_large(&self, mut arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
-        let [hint, length, _, flags, ..] = &mut arguments;
-        *flags |= libc::MAP_NORESERVE as u64;
-        // Linux takes a hint that is free, and refuses a length for which no address is.
-        if *flags as i32 & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) == 0 {
-            *hint = self.free_address(*hint, *length)?.unwrap_or(0);
-        }
-        self.inject(Sysno::mmap, arguments)
-    }
-
-    fn remap_large(&self, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
-        let [address, old_length, length, flags, ..] = arguments;
-        if flags != libc::MREMAP_MAYMOVE as u64 {
-            return self.inject(Sysno::mremap, arguments);
-        }
-        let in_place = self.inject(Sysno::mremap, [address, old_length, length, 0, 0, 0])?;
-        if in_place == Err(Errno::ENOMEM)
-            && let Some(target) = self.free_address(0, length)?
-        {
-            let flags = flags | libc::MREMAP_FIXED as u64;
-            return self.inject(
-                Sysno::mremap,
-                [address, old_length, length, flags, target, 0],
-            );
-        }
-        Ok(in_place)
-    }
-
     fn wait(&self) -> Result<WaitStatus, RunnerError> {
         loop {
             match waitpid(self.pid, Some(WaitPidFlag::__WALL)) {
@@ -544,7 +485,8 @@ impl Tracee {
             None => (DISCARDED, false),
         };
         if is_new {
-            self.allocate(
+            placement::allocate(
+                self,
                 Sysno::mmap,
                 [vector_areas::address(from), PAGE, DATA, PRIVATE, 0, 0],
             )??;
@@ -639,19 +581,21 @@ impl AddressSpace for Tracee {
         may_write: bool,
         arguments: [u64; 6],
     ) -> Result<nix::Result<u64>, RunnerError> {
-        self.open(file, host_path, may_write)?.map(arguments)
+        file_mappings::open(self, file, host_path, may_write)?.map(arguments)
     }
 
     fn perform(&self, number: Sysno, arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
         let result = match number {
-            Sysno::mmap | Sysno::mremap => self.allocate(number, arguments)?,
+            Sysno::mmap | Sysno::mremap => placement::allocate(self, number, arguments)?,
             _ => self.inject(number, arguments)?,
         };
         let [address, length, access, ..] = arguments;
         let pages = |start: u64| start..start + length.next_multiple_of(PAGE);
         match (number, result) {
-            (Sysno::mmap, Ok(start)) => self.on_protection(pages(start), access, false)?,
-            (Sysno::mprotect, Ok(_)) => self.on_mprotect(pages(address), access)?,
+            (Sysno::mmap, Ok(start)) => {
+                watched_code::on_protection(self, pages(start), access, false)?
+            }
+            (Sysno::mprotect, Ok(_)) => watched_code::on_mprotect(self, pages(address), access)?,
             _ => {}
         }
         Ok(result)

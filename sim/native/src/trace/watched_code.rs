@@ -23,6 +23,10 @@ const STEPS_PER_PROCESS: u32 = 4 * STEPS_PER_RANGE;
 /// The steps that a fault and two calls of `mprotect` count as.
 const STEPS_PER_ENTRY: u32 = 3;
 const EXECUTE: u64 = libc::PROT_EXEC as u64;
+/// The code of a fault that a page's protection has caused.
+const SEGV_ACCERR: i32 = 2;
+const INSTRUCTION_BYTES_MAX: u64 = 15;
+/// Code of up to this size is searched when it becomes executable. Larger code is watched as a whole.
 const SCANNED_BYTES_MAX: u64 = 1 << 20;
 
 static HAS_UNWATCHED: AtomicBool = AtomicBool::new(false);
@@ -78,128 +82,126 @@ impl WatchedCode {
     }
 }
 
-const SEGV_ACCERR: i32 = 2;
-const INSTRUCTION_BYTES_MAX: u64 = 15;
+fn protect(tracee: &Tracee, addresses: &Range<u64>, access: u64) -> Result<(), RunnerError> {
+    let arguments = [
+        addresses.start,
+        addresses.end - addresses.start,
+        access,
+        0,
+        0,
+        0,
+    ];
+    // The program may have unmapped a part of the range.
+    tracee.inject(Sysno::mprotect, arguments).map(drop)
+}
 
-impl Tracee {
-    fn protect(&self, addresses: &Range<u64>, access: u64) -> Result<(), RunnerError> {
-        let arguments = [
-            addresses.start,
-            addresses.end - addresses.start,
-            access,
-            0,
-            0,
-            0,
-        ];
-        // The program may have unmapped a part of the range.
-        self.inject(Sysno::mprotect, arguments).map(drop)
+fn watch(tracee: &Tracee, range: WatchedRange) -> Result<(), RunnerError> {
+    let watched = &mut *tracee.watched_code.borrow_mut();
+    if range.steps >= STEPS_PER_RANGE || watched.steps >= STEPS_PER_PROCESS {
+        HAS_UNWATCHED.store(true, Ordering::Relaxed);
+        return Ok(());
     }
+    watched.forget(&range.addresses);
+    protect(tracee, &range.addresses, range.access & !EXECUTE)?;
+    watched.ranges.push(range);
+    Ok(())
+}
 
-    fn watch(&self, range: WatchedRange) -> Result<(), RunnerError> {
-        let watched = &mut *self.watched_code.borrow_mut();
-        if range.steps >= STEPS_PER_RANGE || watched.steps >= STEPS_PER_PROCESS {
-            HAS_UNWATCHED.store(true, Ordering::Relaxed);
-            return Ok(());
-        }
-        watched.forget(&range.addresses);
-        self.protect(&range.addresses, range.access & !EXECUTE)?;
-        watched.ranges.push(range);
-        Ok(())
-    }
-
-    /// Watches the executable page that has a possible instruction at `address`.
-    pub(super) fn watch_page(&self, address: u64, access: u64) -> Result<(), RunnerError> {
-        let start = address & !(PAGE - 1);
-        let addresses = start..start + PAGE;
-        self.watch(WatchedRange {
+/// Watches the executable page that has a possible instruction at `address`.
+pub(super) fn watch_page(tracee: &Tracee, address: u64, access: u64) -> Result<(), RunnerError> {
+    let start = address & !(PAGE - 1);
+    let addresses = start..start + PAGE;
+    watch(
+        tracee,
+        WatchedRange {
             addresses,
             access,
             steps: 0,
-        })
-    }
+        },
+    )
+}
 
-    /// Notes that `addresses` have got the protection `access`, and watches them if their code `may_change`.
-    pub(super) fn on_protection(
-        &self,
-        addresses: Range<u64>,
-        access: u64,
-        may_change: bool,
-    ) -> Result<(), RunnerError> {
-        self.watched_code.borrow_mut().forget(&addresses);
-        let is_stack = access & libc::PROT_GROWSDOWN as u64 != 0;
-        if access & EXECUTE != 0
-            && !is_stack
-            && (may_change || access & libc::PROT_WRITE as u64 != 0)
-        {
-            self.watch(WatchedRange {
+/// Notes that `addresses` have got the protection `access`, and watches them if their code `may_change`.
+pub(super) fn on_protection(
+    tracee: &Tracee,
+    addresses: Range<u64>,
+    access: u64,
+    may_change: bool,
+) -> Result<(), RunnerError> {
+    tracee.watched_code.borrow_mut().forget(&addresses);
+    let is_stack = access & libc::PROT_GROWSDOWN as u64 != 0;
+    if access & EXECUTE != 0 && !is_stack && (may_change || access & libc::PROT_WRITE as u64 != 0) {
+        watch(
+            tracee,
+            WatchedRange {
                 addresses,
                 access,
                 steps: 0,
-            })?;
-        }
-        Ok(())
+            },
+        )?;
     }
+    Ok(())
+}
 
-    /// As [`Self::on_protection`], after `mprotect` on memory that may already have code.
-    pub(super) fn on_mprotect(
-        &self,
-        addresses: Range<u64>,
-        access: u64,
-    ) -> Result<(), RunnerError> {
-        let length = addresses.end - addresses.start;
-        let is_final = access == EXECUTE | libc::PROT_READ as u64 && length <= SCANNED_BYTES_MAX;
-        self.on_protection(addresses.clone(), access, !is_final)?;
-        let mut code = vec![0; if is_final { length as usize } else { 0 }];
-        if is_final && self.read(addresses.start, &mut code).is_ok() {
-            for offset in host_instructions::candidates_in(&code) {
-                self.watch_page(addresses.start + offset, access)?;
-            }
+/// As [`on_protection`], after `mprotect` on memory that may already have code.
+pub(super) fn on_mprotect(
+    tracee: &Tracee,
+    addresses: Range<u64>,
+    access: u64,
+) -> Result<(), RunnerError> {
+    let length = addresses.end - addresses.start;
+    let is_final = access == EXECUTE | libc::PROT_READ as u64 && length <= SCANNED_BYTES_MAX;
+    on_protection(tracee, addresses.clone(), access, !is_final)?;
+    let mut code = vec![0; if is_final { length as usize } else { 0 }];
+    if is_final && tracee.read(addresses.start, &mut code).is_ok() {
+        for offset in host_instructions::candidates_in(&code) {
+            watch_page(tracee, addresses.start + offset, access)?;
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    /// If `trap` is the entry into watched code, runs the thread until it leaves that code. Returns the trap that
-    /// remains to be handled.
-    pub(super) fn step_through_watched(
-        &self,
-        trap: Trap,
-        registers: &mut Registers,
-    ) -> Result<Option<Trap>, RunnerError> {
-        let (mut entered, mut trap) = (Vec::<WatchedRange>::new(), Some(trap));
-        loop {
-            if let Some(cause) = trap {
-                let Some(range) = self
-                    .watched_code
-                    .borrow_mut()
-                    .take_entered(cause, registers.rip)
-                else {
-                    break;
-                };
-                self.protect(&range.addresses, range.access)?;
-                entered.push(range);
-            } else if !entered
-                .iter()
-                .any(|it| it.addresses.contains(&registers.rip))
-            {
+/// If `trap` is the entry into watched code, runs the thread until it leaves that code. Returns the trap that
+/// remains to be handled.
+pub(super) fn step_through_watched(
+    tracee: &Tracee,
+    trap: Trap,
+    registers: &mut Registers,
+) -> Result<Option<Trap>, RunnerError> {
+    let (mut entered, mut trap) = (Vec::<WatchedRange>::new(), Some(trap));
+    loop {
+        if let Some(cause) = trap {
+            let Some(range) = tracee
+                .watched_code
+                .borrow_mut()
+                .take_entered(cause, registers.rip)
+            else {
                 break;
-            }
-            let steps = if trap.is_some() { STEPS_PER_ENTRY } else { 1 };
-            let total = self.watched_code.borrow().steps + steps;
-            self.watched_code.borrow_mut().steps = total;
-            entered.iter_mut().for_each(|it| it.steps += steps);
-            trap = None;
-            if total >= STEPS_PER_PROCESS || entered.iter().all(|it| it.steps >= STEPS_PER_RANGE) {
-                break;
-            }
-            if !self.emulate(registers)
-                && let Step::Trapped(cause) = self.step_from(registers)?
-            {
-                trap = Some(cause);
-            }
+            };
+            protect(tracee, &range.addresses, range.access)?;
+            entered.push(range);
+        } else if !entered
+            .iter()
+            .any(|it| it.addresses.contains(&registers.rip))
+        {
+            break;
         }
-        entered
-            .into_iter()
-            .try_for_each(|range| self.watch(range))?;
-        Ok(trap)
+        let steps = if trap.is_some() { STEPS_PER_ENTRY } else { 1 };
+        let total = tracee.watched_code.borrow().steps + steps;
+        tracee.watched_code.borrow_mut().steps = total;
+        entered.iter_mut().for_each(|it| it.steps += steps);
+        trap = None;
+        if total >= STEPS_PER_PROCESS || entered.iter().all(|it| it.steps >= STEPS_PER_RANGE) {
+            break;
+        }
+        if !tracee.emulate(registers)
+            && let Step::Trapped(cause) = tracee.step_from(registers)?
+        {
+            trap = Some(cause);
+        }
     }
+    entered
+        .into_iter()
+        .try_for_each(|range| watch(tracee, range))?;
+    Ok(trap)
 }

@@ -32,6 +32,8 @@ const LINKS: [(&str, &str); 4] = [
 const FILES: &[(&str, &str)] = &[
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns"),
     ("/etc/resolv.conf", ""),
+    ("/etc/host.conf", "multi on"),
+    ("/etc/gai.conf", ""),
     ("/sys/devices/system/cpu/online", "0"),
     ("/sys/devices/system/cpu/possible", "0"),
     ("/sys/devices/system/cpu/present", "0"),
