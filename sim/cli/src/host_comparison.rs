@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use synod_adapter::internal::HostDifference;
 use synod_sweep::Invocation;
 use synod_sweep::host_files::{self, MANIFEST_FILE, StoredManifest};
+use synod_sweep::result_folder::REPRO_FILE;
 use synod_sweep::source::ReproMetadata;
 
 use crate::terminal::{CommandError, warn};
@@ -38,6 +39,8 @@ pub(crate) struct HostComparison {
     /// The build of Synod that made the reproducer, unless it is this one.
     other_synod: Option<String>,
     has_unused_bundle: bool,
+    /// Whether the manifest was written with the reproducer. A shrunk one may be from another host.
+    is_own: bool,
 }
 
 impl HostComparison {
@@ -50,6 +53,7 @@ impl HostComparison {
         let stored = StoredManifest::read(&folder).inspect_err(|it| warn(&it.to_string()));
         let stored = stored.ok().flatten().filter(|it| it.build == origin.build);
         Some(Self {
+            is_own: Path::new(reproducer).ends_with(REPRO_FILE),
             differences: stored.as_ref().map(|it| it.differences(&*runner)),
             other_synod: stored.as_ref().and_then(StoredManifest::other_synod),
             has_unused_bundle: stored.is_some()
@@ -60,22 +64,27 @@ impl HostComparison {
 
     /// Returns whether the manifest shows that this host has the reproducer's files.
     pub fn is_equal(&self) -> bool {
-        self.differences.as_ref().is_some_and(Vec::is_empty)
+        self.is_own && self.differences.as_ref().is_some_and(Vec::is_empty)
     }
 
     /// Returns whether a failure can have gone without a change to the server. `is_same_build` says that
     /// Synod and the server's programs are the reproducer's.
     pub fn may_hide_failure(&self, is_same_build: bool) -> bool {
         let differences = self.differences.as_deref().unwrap_or_default();
-        !differences.iter().any(|it| it.is_of_server)
-            && (is_same_build || differences.iter().any(|it| !it.is_listing))
+        !differences.iter().any(|it| it.is_of_server) && (is_same_build || self.has_other_system())
+    }
+
+    /// Returns whether a system file differs.
+    pub fn has_other_system(&self) -> bool {
+        let mut differences = self.differences.iter().flatten();
+        differences.any(|it| !it.is_of_server && !it.is_listing)
     }
 
     /// Explains why a replay may differ from the reproducer's run. `again` is the command of the replay.
     pub fn describe(&self, again: &str, is_verbose: bool) -> String {
         let Some(differences) = &self.differences else {
             return format!(
-                "The {MANIFEST_FILE} of the reproducer's run is not beside it, so the files that differ are unknown.\n"
+                "The reproducer has no valid {MANIFEST_FILE} of its run beside it, so the files that differ are unknown.\n"
             );
         };
         let mut text = String::new();

@@ -316,24 +316,36 @@ pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
             exit::NONDETERMINISTIC,
             "nondeterminism: the digest or the failed check differs from the reproducer's",
         ),
-        (exit::PASSED, _) if is_failure_hidden(replayed, options) => fail(
-            exit::INCONCLUSIVE,
-            "inconclusive: the reproducer passes here, but the server has not changed, so nothing was fixed",
-        ),
+        (exit::PASSED, _) => status_of_pass(replayed, options),
         (status, _) => status,
     }
 }
 
-/// Returns whether the host, and not a fix, may be why a server's reproducer no longer fails.
-fn is_failure_hidden(replayed: &ReplayedRun, options: &RunOptions) -> bool {
+/// Returns the status of a run that has passed. The host, and not a fix, may be why a server's reproducer does.
+fn status_of_pass(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
     let (Some(host), Some(origin)) = (&replayed.host, &replayed.report.origin) else {
-        return false;
+        return exit::PASSED;
     };
-    let is_same_run = !origin.edited && !has_other_options(origin, options);
-    origin.check.is_some()
-        && origin.check != replayed.report.line.record.check
-        && is_same_run
-        && host.may_hide_failure(origin.build == build::identity())
+    let has_failed = origin.check.is_some() && origin.check != replayed.report.line.record.check;
+    if !has_failed || origin.edited || has_other_options(origin, options) {
+        return exit::PASSED;
+    }
+    if host.may_hide_failure(origin.build == build::identity()) {
+        let reason = match host.differences {
+            Some(_) => "the server has not changed, so nothing was fixed",
+            None => "the server's programs have not changed, so nothing is known to be fixed",
+        };
+        return fail(
+            exit::INCONCLUSIVE,
+            &format!("inconclusive: the reproducer passes here, but {reason}"),
+        );
+    }
+    if host.has_other_system() {
+        warn(
+            "system files differ too, and may be why the reproducer passes; confirm the fix with a sweep",
+        );
+    }
+    exit::PASSED
 }
 
 /// Prints the event log lines, the comparison and the replica states that the options request.
@@ -547,7 +559,10 @@ fn obstacle(origin: &ReproMetadata, options: &RunOptions) -> Option<&'static str
     } else if origin.edited {
         Some("the reproducer was edited")
     } else if origin.build != build::identity() {
-        Some("the reproducer is from another build")
+        Some(match Invocation::of_catalog().runner() {
+            Some(_) => "the reproducer is from another build of Synod or of the engine",
+            None => "the reproducer is from another build",
+        })
     } else if has_other_options(origin, options) {
         Some("the options differ from the reproducer's")
     } else {

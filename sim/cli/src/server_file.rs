@@ -64,7 +64,7 @@ fn open_bundle(folder: PathBuf) -> Result<synod_native::Bundle, CommandError> {
 
     let shown = folder.display();
     let stored = StoredManifest::read(&folder)?;
-    let stored = stored.ok_or_else(|| format!("--from-bundle: {shown} has no {MANIFEST_FILE}"))?;
+    let stored = stored.ok_or_else(|| format!("--from-bundle: {shown} has no {MANIFEST_FILE}; it must be a result folder, or the folder of a failure"))?;
     let contents = find_bundle(&folder).ok_or_else(|| {
         format!("--from-bundle: {shown} has no bundle; sweep with --bundle, and keep the whole result folder")
     })?;

@@ -161,20 +161,9 @@ impl Definition {
             .get_or_init(|| self.try_starts().unwrap_or_default())
     }
 
-    /// Returns a line for an error message if programs have looked for hidden files of the host.
-    fn hidden_note(&self) -> String {
-        let paths = self.host.hidden_paths().join(", ");
-        if paths.is_empty() {
-            return paths;
-        }
-        format!(
-            "\n  note: the server cannot see the host's {paths:.300}; name such a path in the server file, as in `env`"
-        )
-    }
-
     pub fn describe(&self, error: &RunnerError) -> String {
         let status = status::of_this_thread().map(|it| format!("\nThe run was {it}"));
-        unrunnable(self.file, error).to_string() + &self.hidden_note() + &status.unwrap_or_default()
+        unrunnable(self.file, error).to_string() + &self.host.notes() + &status.unwrap_or_default()
     }
 }
 
@@ -309,7 +298,7 @@ impl Server {
                 self.0.file,
                 format!(
                     "{error}\n  note: the start depends on {keys}{}",
-                    self.0.hidden_note()
+                    self.0.host.notes()
                 ),
             )
         })

@@ -72,8 +72,11 @@ impl ServerInputs {
         let hash = |text: &str| format!("{:016x}", xxh3_64(text.as_bytes()));
         Ok(Self {
             files,
-            // Git may change the line ends of a checkout.
-            text_hash: hash(&text.replace("\r\n", "\n")),
+            // A comment or another line end changes no server.
+            text_hash: hash(&format!(
+                "{:?}",
+                text.replace("\r\n", "\n").parse::<toml::Table>()
+            )),
             binary_hash,
             identity: hash(&all),
         })

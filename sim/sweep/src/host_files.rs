@@ -85,6 +85,15 @@ impl StoredManifest {
     }
 }
 
+/// Returns whether `folder` has the manifest of runs with other files than those of this host.
+pub(crate) fn is_from_other_host(folder: &Path) -> bool {
+    let stored = StoredManifest::read(folder).ok().flatten();
+    let pair = stored.zip(Invocation::of_catalog().runner());
+    pair.is_some_and(|(stored, runner)| {
+        stored.differences(&*runner).iter().any(|it| !it.is_listing)
+    })
+}
+
 /// The names in which two parts of one sweep differ.
 pub struct Mismatch {
     /// The server's files, which forbid joining the parts.

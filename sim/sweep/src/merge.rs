@@ -126,6 +126,17 @@ impl ShardSet {
         let (host_files, warning) = common_host_files(&shards)?;
         let mut whole = common_info(&shards)?;
         whole.warnings.extend(warning);
+        let unlisted = shards
+            .iter()
+            .filter(|it| host_files.is_some() && it.host_files.is_none() && it.runs > 0);
+        let describe = |it: &ShardFolder| {
+            format!(
+                "{} has no {}, so the files of its server were not compared",
+                it.path.display(),
+                host_files::MANIFEST_FILE
+            )
+        };
+        whole.warnings.extend(unlisted.map(describe));
         Ok(Self {
             given: paths.to_vec(),
             whole,

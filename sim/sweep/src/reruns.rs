@@ -136,6 +136,27 @@ impl<'a> FailureReruns<'a> {
             return Ok(());
         };
         let failure = &tally.failures()[place];
+        let fingerprint = &failure.fingerprint;
+        let first = tally.first_runs().get(fingerprint);
+        let differs = first.is_some_and(|first| first.record != report.line.record);
+        if folder.keeps(fingerprint) {
+            self.finished.insert(number);
+            self.repros
+                .insert(fingerprint.clone(), repro_path(fingerprint));
+            return Ok(());
+        }
+        if folder.has_other_host()
+            && differs
+            && report.repro.is_some()
+            && report.line.record.verdict != Verdict::Lost
+        {
+            self.finished.insert(number);
+            let warning = format!(
+                "{fingerprint} has no reproducer, because its run differs with this machine's system files"
+            );
+            self.warnings.insert(fingerprint.clone(), warning);
+            return Ok(());
+        }
         let losses = self.losses.entry(number).or_default();
         if report.repro.is_none() && losses.len() < 2 {
             losses.push(report.line.record.message().to_owned());
@@ -146,19 +167,17 @@ impl<'a> FailureReruns<'a> {
                 Some(loss) => format!("its run could not be recorded: {loss}"),
                 None => "its run does not finish".to_owned(),
             };
-            let fingerprint = &failure.fingerprint;
             let warning =
                 format!("{fingerprint} has no event log, history or HTML report, because {cause}");
             self.warnings.insert(fingerprint.clone(), warning);
         }
         self.finished.insert(number);
-        let first = tally.first_runs().get(&failure.fingerprint);
         // Lost runs and plan-only jobs have no record to compare.
         let comparable = report.line.record.verdict != Verdict::Lost
             && ![Verdict::Nondeterministic, Verdict::Lost]
                 .map(Verdict::name)
                 .contains(&&*failure.class);
-        if comparable && first.is_some_and(|first| first.record != report.line.record) {
+        if comparable && differs {
             self.otherwise.push(failure.clone());
         }
         folder.save_run(&failure.fingerprint, report)?;

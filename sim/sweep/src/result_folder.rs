@@ -274,6 +274,8 @@ pub struct ResultFolder {
     results: BufWriter<File>,
     /// Whether results go to [`RESUMED_RESULTS_FILE`], because the sweep was resumed and has not finished.
     is_resuming: bool,
+    /// Of this folder and its failures, those that a server's runs with other system files have written.
+    from_other_host: Vec<PathBuf>,
     /// The lock that keeps other processes from writing or pruning the folder. `None` if the system
     /// cannot lock folders.
     _lock: Option<FolderLock>,
@@ -309,6 +311,7 @@ impl ResultFolder {
             _lock: lock,
             results: BufWriter::new(results),
             is_resuming: false,
+            from_other_host: Vec::new(),
         })
     }
 
@@ -347,7 +350,14 @@ impl ResultFolder {
         for place in failures.iter().chain([&folder]) {
             place.remove_temporary_files()?;
         }
+        let places = failures
+            .iter()
+            .chain([&folder])
+            .map(|it| it.path().to_owned());
         Ok(Self {
+            from_other_host: places
+                .filter(|it| host_files::is_from_other_host(it))
+                .collect(),
             results: BufWriter::new(folder.create_log(RESUMED_RESULTS_FILE)?),
             folder,
             is_resuming: true,
@@ -368,6 +378,17 @@ impl ResultFolder {
     /// Returns the folder for the artifacts of a failure.
     pub fn failure_folder(&self, fingerprint: &str) -> OutputFolder {
         OutputFolder::new(failure_folder(self.path(), fingerprint))
+    }
+
+    /// Returns whether some results are from a server's runs with other system files.
+    pub(crate) const fn has_other_host(&self) -> bool {
+        !self.from_other_host.is_empty()
+    }
+
+    /// Returns whether such a run has written the artifacts of this failure, which must then stay.
+    pub(crate) fn keeps(&self, fingerprint: &str) -> bool {
+        self.from_other_host
+            .contains(&failure_folder(self.path(), fingerprint))
     }
 
     /// Appends a line to the results.
@@ -463,7 +484,9 @@ impl ResultFolder {
         recorder.record(is_failure_new, || {
             let mut failures =
                 failure_folders::failures_in(&self.folder.folder(failure_folders::PARENT))?;
-            failures.retain(OutputFolder::has_manifest);
+            failures.retain(|it| {
+                it.has_manifest() && !self.from_other_host.iter().any(|other| other == it.path())
+            });
             Ok(failures)
         })
     }

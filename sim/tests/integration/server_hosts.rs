@@ -16,7 +16,7 @@ use IO::Socket::INET;
 use FindBin;
 require "$FindBin::Bin/../lib/limits.pl";
 $is_stale = `env` =~ /stale/ && $is_broken;
-print STDERR "start: $0 $ENV{PATH} ", (stat $0)[2, 9], " ", `cat $ARGV[0]/../secret`, "\n";
+print STDERR "start: $0 $ENV{PATH} ", (stat $0)[2, 9], " ", `cat $ARGV[0]/../secret $FindBin::Bin/tls.key`, "\n";
 print STDERR "sees $_\n" for grep -e, split /\n/, `cat $ARGV[0]/paths`;
 $listener = IO::Socket::INET->new(LocalPort => 80, Listen => 9);
 while ($client = $listener->accept) {
@@ -52,6 +52,7 @@ impl Machine {
         machine.write("server/bin/demo-server", SERVER);
         machine.write("server/lib/limits.pl", "$is_broken = 1;");
         machine.write("system/bin/env", "#!/bin/sh\necho stale");
+        machine.write("server/bin/tls.key", "the key");
         machine.write("checkout/secret", "the password");
         machine.write("checkout/tests/paths", "");
         machine.write("checkout/tests/server.toml", FILE);
@@ -150,13 +151,18 @@ fn a_pass_counts_only_if_the_server_has_changed() {
     let (ci, laptop) = (Machine::new(), Machine::new());
     let replay = ci.find_failure("-j 1", "out");
     laptop.write("system/bin/env", "#!/bin/sh\necho fresh");
+    laptop.write(
+        "checkout/tests/server.toml",
+        &format!("# A comment.\n{FILE}"),
+    );
     let system = "system  /synod/programs/env/_/_/_/bin/env";
     laptop.run(&replay, 3, &[system, "nothing was fixed"]);
+    laptop.write("checkout/tests/server.toml", FILE);
     fs::copy(&replay["replay ".len()..], laptop.path("alone.toml")).unwrap();
-    laptop.run("replay alone.toml", 3, &["is not beside it"]);
+    laptop.run("replay alone.toml", 3, &["no valid host-files.json"]);
     laptop.write("server/lib/limits.pl", "$is_broken = 0; 1;");
     let server = "server  /synod/programs/demo-server/_/_/_/lib/limits.pl";
-    laptop.run(&replay, 0, &[server, system]);
+    laptop.run(&replay, 0, &[server, system, "confirm the fix"]);
 }
 
 #[test]
@@ -172,13 +178,16 @@ fn a_bundle_stands_in_for_the_installations_and_has_no_secret() {
     let (replay, bundle) = (replay_of(&ci.path("out")), ci.path("out/bundle"));
     let copy_of =
         |text: &str| files_in(&bundle).find(|it| fs::read(it).unwrap() == text.as_bytes());
-    assert_eq!(copy_of("the password"), None);
+    assert_eq!(["the password", "the key"].map(copy_of), [None, None]);
 
     laptop.write("system/bin/env", "#!/bin/sh\necho fresh");
     laptop.run(&replay, 3, &["If you trust its bundle"]);
     fs::remove_dir_all(laptop.path("server")).unwrap();
     laptop.run(&replay, 2, &["cannot find the program"]);
     let replay = replay + " --from-bundle";
+    laptop.run(&format!("{replay} --format jsonl"), 1, &["tls.key"]);
+    laptop.write("server/bin/demo-server", "#!/bin/false");
+    laptop.write("server/bin/tls.key", "the key");
     laptop.run(&replay, 1, &[SAME]);
     laptop.write("checkout/secret", "another one");
     let changed = r#""changed_server_files":["/synod/folder/_/_/_/secret"]"#;
@@ -212,5 +221,17 @@ fn merge_and_resume_refuse_another_server_and_warn_of_another_system() {
             1,
             &["different system files: /synod/programs/env/"],
         );
+    }
+}
+
+#[test]
+fn resuming_on_another_system_keeps_the_failures() {
+    let machine = Machine::new();
+    let replay = machine.find_failure("--bundle", "out");
+    machine.write("system/bin/env", "#!/bin/sh\necho fresh");
+    for _ in 0..2 {
+        machine.run("sweep --resume out", 1, &[]);
+        machine.run(&replay, 3, &["nothing was fixed"]);
+        machine.run(&format!("{replay} --from-bundle"), 1, &[SAME]);
     }
 }

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::python_cache;
-use crate::kernel::fs::TEMPORARY_FOLDERS;
 use crate::kernel::fs::host::LINKS_MAX;
+use crate::kernel::fs::{RUN, TEMPORARY_FOLDERS};
 
 /// Shells, runtimes and utilities, without version numbers. They run or help a server, and are not part of it.
 #[rustfmt::skip]
@@ -24,6 +25,11 @@ const STANDARD_PROGRAMS: &[&str] = &[
 ];
 /// How far below a hidden folder a copy of an installation is found.
 const COPY_DEPTH_MAX: usize = 4;
+/// The folders that a distribution fills.
+#[rustfmt::skip]
+const SYSTEM_FOLDERS: [&str; 10] = ["/bin", "/etc", "/lib", "/lib32", "/lib64", "/nix", "/sbin", "/snap", "/usr", "/var"];
+/// The usual extensions of private keys, and of the files that hold them.
+const KEY_EXTENSIONS: [&str; 6] = ["env", "jks", "key", "keystore", "p12", "pfx"];
 const SYSTEM_PREFIXES: [&str; 3] = ["/", "/usr", "/usr/local"];
 /// The folders of a prefix that hold code and its data, and no configuration.
 const CODE_FOLDERS: [&str; 7] = ["bin", "sbin", "lib", "lib32", "lib64", "libexec", "share"];
@@ -56,11 +62,26 @@ fn is_temporary(path: &Path) -> bool {
     TEMPORARY_FOLDERS.iter().any(is_inside)
 }
 
-/// Returns whether `path` is a program, a library or a Java archive.
-fn is_binary(path: &Path) -> bool {
-    let mut magic = [0; 4];
-    let read = File::open(path).and_then(|it| it.read_exact_at(&mut magic, 0));
-    read.is_ok() && magic == elf::abi::ELFMAGIC || path.extension().is_some_and(|it| it == "jar")
+fn is_of_system(path: &Path) -> bool {
+    !is_temporary(path) && SYSTEM_FOLDERS.iter().any(|it| path.starts_with(it))
+}
+
+/// Returns the first bytes of the file at `path`, or none if it is unreadable.
+fn start_of(path: &Path) -> Vec<u8> {
+    let mut start = Vec::new();
+    _ = File::open(path).and_then(|it| it.take(1 << 14).read_to_end(&mut start));
+    start
+}
+
+/// Returns whether the file at `path`, which begins with `start`, is evidently not for others.
+fn is_private(path: &Path, start: &[u8]) -> bool {
+    let is_key = |line: &[u8]| {
+        line.starts_with(b"-----BEGIN") && line.trim_ascii().ends_with(b"PRIVATE KEY-----")
+    };
+    let extension = name_of(path).rsplit_once('.').unwrap_or_default().1;
+    !path.metadata().is_ok_and(|it| it.mode() & 0o004 != 0)
+        || KEY_EXTENSIONS.contains(&extension)
+        || start.split(|byte| *byte == b'\n').any(is_key)
 }
 
 pub(super) struct Installations {
@@ -72,7 +93,9 @@ pub(super) struct Installations {
     shown: BTreeSet<PathBuf>,
     /// The parents of the programs' `bin` folders, and the system's.
     prefixes: BTreeSet<PathBuf>,
-    /// The files and folders of the server.
+    /// Those that only standard programs are known to be in, such as a JDK.
+    runtime_prefixes: BTreeSet<PathBuf>,
+    /// The files and folders that are the server's although they may be among the system's.
     of_server: BTreeSet<PathBuf>,
     /// The programs on `PATH`, and the files to which links in the code folders lead.
     installed: BTreeSet<PathBuf>,
@@ -85,6 +108,7 @@ impl Installations {
             server_words: BTreeSet::new(),
             shown: BTreeSet::new(),
             prefixes: SYSTEM_PREFIXES.map(PathBuf::from).into(),
+            runtime_prefixes: BTreeSet::new(),
             of_server: BTreeSet::new(),
             installed: BTreeSet::new(),
         };
@@ -92,10 +116,24 @@ impl Installations {
         it
     }
 
-    /// Takes the programs in `command` for the server's own.
+    /// Takes the programs in `command` for the server's own, with the interpreters of those that are scripts.
     pub fn add_server_command(&mut self, command: &str) {
-        let words = command.split(|it: char| !it.is_alphanumeric() && !"._-+".contains(it));
-        self.server_words.extend(words.map(str::to_owned));
+        let words_of = |text: &str| {
+            let words = text.split(|it: char| !it.is_alphanumeric() && !"._-+".contains(it));
+            Vec::from_iter(words.map(str::to_owned))
+        };
+        let words = words_of(command);
+        for program in self
+            .installed
+            .iter()
+            .filter(|it| words.iter().any(|word| word == name_of(it)))
+        {
+            let start = String::from_utf8_lossy(&start_of(program)).into_owned();
+            let line = start.strip_prefix("#!").and_then(|it| it.lines().next());
+            self.server_words
+                .extend(line.into_iter().flat_map(words_of));
+        }
+        self.server_words.extend(words);
     }
 
     /// Shows `path`, and each path through which its links lead. Returns those.
@@ -115,27 +153,35 @@ impl Installations {
             for parent in step.ancestors().skip(1).take(2) {
                 self.show(parent);
             }
-            let folder = step
-                .parent()
-                .filter(|it| ["bin", "sbin"].contains(&name_of(it)));
-            if let Some(prefix) = folder.and_then(|it| it.parent()?.canonicalize().ok()) {
-                if !is_standard_program(path) && self.is_dedicated(&prefix) {
-                    self.of_server.insert(prefix.clone());
-                }
-                self.prefixes.insert(prefix);
-            }
+            self.add_prefix(&step, is_standard_program(path));
             self.installed.insert(step);
+        }
+    }
+
+    fn add_prefix(&mut self, program: &Path, is_standard: bool) {
+        let folder = program
+            .parent()
+            .filter(|it| ["bin", "sbin"].contains(&name_of(it)));
+        if let Some(prefix) = folder.and_then(|it| it.parent()?.canonicalize().ok()) {
+            if is_standard {
+                self.runtime_prefixes.insert(prefix.clone());
+            } else if self.is_dedicated(&prefix) {
+                self.of_server.insert(prefix.clone());
+            }
+            self.prefixes.insert(prefix);
+        }
+    }
+
+    /// Notes that a run has opened the executable file at `path`. A script may start a runtime that is not on `PATH`.
+    pub fn add_executable(&mut self, path: &Path) {
+        if is_standard_program(path) {
+            self.add_prefix(path, true);
         }
     }
 
     /// Adds an absolute path from the server file.
     pub fn add_named(&mut self, path: &Path) {
         let steps = self.show(path);
-        let is_of_system = |it: &Path| {
-            ["/usr", "/etc", "/lib", "/lib64", "/bin", "/sbin"]
-                .iter()
-                .any(|top| it.starts_with(top))
-        };
         let is_own =
             path.is_file() || path.is_dir() && !is_of_system(path) && self.is_dedicated(path);
         if is_own && !is_standard_program(path) {
@@ -145,6 +191,10 @@ impl Installations {
 
     /// Notes that a run has met the link at `path`. A package may keep some of its files in `/etc`.
     pub fn add_link(&mut self, path: &Path) {
+        // A distribution links some of its own folders into `/run`.
+        if path.canonicalize().is_ok_and(|it| !it.starts_with(RUN)) {
+            self.show(path);
+        }
         if self.is_in_code_folder(path) {
             self.installed.extend(path.canonicalize());
         }
@@ -191,10 +241,15 @@ impl Installations {
         !is_personal && !others.any(|it| it.starts_with(prefix))
     }
 
+    /// The code folders beside the server file are those of a checkout, and no installation.
     fn is_in_code_folder(&self, path: &Path) -> bool {
-        path.ancestors().skip(1).any(|folder| {
-            CODE_FOLDERS.contains(&name_of(folder))
-                && folder.parent().is_some_and(|it| self.prefixes.contains(it))
+        let is_installation = |it: &Path| {
+            self.prefixes.contains(it)
+                && (it != self.folder || SYSTEM_PREFIXES.iter().any(|top| it == Path::new(top)))
+        };
+        let mut folders = path.ancestors().skip(1);
+        folders.any(|it| {
+            CODE_FOLDERS.contains(&name_of(it)) && it.parent().is_some_and(is_installation)
         })
     }
 
@@ -202,30 +257,38 @@ impl Installations {
     pub fn is_of_server(&self, path: &Path, is_beside: bool) -> bool {
         let names = Vec::from_iter(path.iter().filter_map(|it| it.to_str()));
         let is_package = |(runtime, folder): &(&str, &str)| {
-            // The files beside the packages, and those like `_distutils_hack`, are the installer's.
-            let is_inside = |it: &[&str]| it[0] == *folder && !it[1].starts_with('_');
+            // The installer's own files start with `_`, as in `_distutils_hack`, or list paths.
+            let is_inside = |it: &[&str]| {
+                it[0] == *folder && !it[1].starts_with('_') && !it[1].ends_with(".pth")
+            };
             self.server_words.iter().any(|it| it.starts_with(runtime))
-                && names.windows(3).any(is_inside)
+                && names.windows(2).any(is_inside)
         };
         let is_program = || path.metadata().is_ok_and(|it| it.mode() & 0o111 != 0);
         // Python writes its cache anew on each host.
-        let is_foreign =
-            names.contains(&python_cache::FOLDER) || is_standard_program(path) && is_program();
-        !is_foreign
-            && (is_beside
-                || self.server_words.contains(name_of(path)) && is_program()
-                || path.ancestors().any(|it| self.of_server.contains(it))
-                || PACKAGE_FOLDERS.iter().any(is_package))
+        if names.contains(&python_cache::FOLDER) || is_standard_program(path) && is_program() {
+            return false;
+        }
+        let is_local_library = path.parent() == Some("/usr/local/lib".as_ref())
+            && !name_of(path).starts_with("libpython");
+        let is_of_runtime = |it: &Path| self.runtime_prefixes.contains(it) && self.is_dedicated(it);
+        is_beside
+            || is_local_library
+            || self.server_words.contains(name_of(path)) && is_program()
+            || path.ancestors().any(|it| self.of_server.contains(it))
+            || PACKAGE_FOLDERS.iter().any(is_package)
+            || !is_of_system(path) && !path.ancestors().any(is_of_runtime)
     }
 
     /// Returns whether the file at `path` is part of an installation. Any other may be a secret.
     pub fn is_publishable(&self, path: &Path) -> bool {
         let is_in_prefix = |it: &Path| self.prefixes.contains(it) && self.is_dedicated(it);
-        let is_installed = self.installed.contains(path) || path.ancestors().any(is_in_prefix);
-        let is_public = || path.metadata().is_ok_and(|it| it.mode() & 0o004 != 0);
-        self.is_in_code_folder(path)
+        let is_installed = self.is_in_code_folder(path)
             || LIBRARY_SETTINGS.contains(&name_of(path))
-            || is_installed && is_public()
-            || is_binary(path)
+            || self.installed.contains(path)
+            || path.ancestors().any(is_in_prefix);
+        let start = start_of(path);
+        let is_binary = start.starts_with(&elf::abi::ELFMAGIC) || name_of(path).ends_with(".jar");
+        is_binary || is_installed && !is_private(path, &start)
     }
 }

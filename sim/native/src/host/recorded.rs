@@ -58,6 +58,8 @@ struct FileSource {
     bundle: Option<Bundle>,
     /// The paths that were asked for, and exist, but were hidden.
     hidden: BTreeSet<PathBuf>,
+    /// The files of the bundle's manifest that neither the bundle nor this host has.
+    omitted: BTreeSet<String>,
 }
 
 impl FileSource {
@@ -74,7 +76,13 @@ impl FileSource {
 
     fn status(&mut self, path: &str) -> PathState {
         let bundled = self.bundle.as_ref().and_then(|it| it.status(path));
-        bundled.unwrap_or_else(|| self.mounts.status(path))
+        bundled.unwrap_or_else(|| {
+            let state = self.mounts.status(path);
+            if state == PathState::Absent && self.bundled(path).is_some() {
+                self.omitted.insert(path.to_owned());
+            }
+            state
+        })
     }
 
     fn bundled(&self, path: &str) -> Option<&HostFile> {
@@ -172,6 +180,7 @@ impl RecordedHost {
             installations: Installations::new(folder),
             bundle,
             hidden: BTreeSet::new(),
+            omitted: BTreeSet::new(),
         };
         Self {
             folder: source.mounts.folder(),
@@ -238,14 +247,27 @@ impl RecordedHost {
         io::Seek::rewind(&mut file).map(|()| file)
     }
 
-    /// Returns the host's temporary files that a program has looked for in vain.
-    pub fn hidden_paths(&self) -> Vec<String> {
+    /// Returns lines for an error message that name the files which programs have missed because of Synod.
+    pub fn notes(&self) -> String {
         let source = &self.record().source;
         let hidden = source
             .hidden
             .iter()
             .filter(|it| source.installations.hides(it));
-        hidden.map(|it| it.display().to_string()).collect()
+        let hidden = Vec::from_iter(hidden.map(|it| it.display().to_string())).join(", ");
+        let omitted = Vec::from_iter(source.omitted.iter().map(String::as_str)).join(", ");
+        let mut notes = String::new();
+        if !hidden.is_empty() {
+            notes += &format!(
+                "\n  note: the server cannot see the host's {hidden:.300}; name such a path in the server file, as in `env`"
+            );
+        }
+        if !omitted.is_empty() {
+            notes += &format!(
+                "\n  note: the bundle omits files that may be secrets, and this machine lacks {omitted:.300}"
+            );
+        }
+        notes
     }
 }
 
@@ -367,6 +389,14 @@ impl Host for RecordedHost {
             _ => return Err(wrong()),
         }
         record.versions.insert(path.to_owned(), version);
+        if it.mode() & 0o111 != 0 {
+            record.source.installations.add_executable(&real);
+        }
+        // Python finds an editable package through such a file.
+        if path.ends_with(".pth") || path.contains("/__editable__") && path.ends_with(".py") {
+            let text = std::fs::read_to_string(&real).unwrap_or_default();
+            absolute_paths_in(&text).for_each(|it| record.source.installations.add_named(it));
+        }
         Ok(file)
     }
 
