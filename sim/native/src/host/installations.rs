@@ -62,6 +62,11 @@ fn is_temporary(path: &Path) -> bool {
     TEMPORARY_FOLDERS.iter().any(is_inside)
 }
 
+/// Returns whether Python finds packages through a file of this `name`, as it does an editable one.
+pub(super) fn is_path_list(name: &str) -> bool {
+    name.ends_with(".pth") || name.starts_with("__editable__") && name.ends_with(".py")
+}
+
 fn is_of_system(path: &Path) -> bool {
     !is_temporary(path) && SYSTEM_FOLDERS.iter().any(|it| path.starts_with(it))
 }
@@ -257,16 +262,17 @@ impl Installations {
     pub fn is_of_server(&self, path: &Path, is_beside: bool) -> bool {
         let names = Vec::from_iter(path.iter().filter_map(|it| it.to_str()));
         let is_package = |(runtime, folder): &(&str, &str)| {
-            // The installer's own files start with `_`, as in `_distutils_hack`, or list paths.
-            let is_inside = |it: &[&str]| {
-                it[0] == *folder && !it[1].starts_with('_') && !it[1].ends_with(".pth")
-            };
+            // The installer's own files start with `_`, as in `_distutils_hack`.
+            let is_inside = |it: &[&str]| it[0] == *folder && !it[1].starts_with('_');
             self.server_words.iter().any(|it| it.starts_with(runtime))
                 && names.windows(2).any(is_inside)
         };
         let is_program = || path.metadata().is_ok_and(|it| it.mode() & 0o111 != 0);
-        // Python writes its cache anew on each host.
-        if names.contains(&python_cache::FOLDER) || is_standard_program(path) && is_program() {
+        // Python's installers write these anew on each host.
+        let name = name_of(path);
+        let is_generated =
+            names.contains(&python_cache::FOLDER) || name == "pyvenv.cfg" || is_path_list(name);
+        if is_generated || is_standard_program(path) && is_program() {
             return false;
         }
         let is_local_library = path.parent() == Some("/usr/local/lib".as_ref())

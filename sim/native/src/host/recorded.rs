@@ -14,7 +14,7 @@ use synod_adapter::internal::{HostFile, Listing, PathState};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::bundle::Bundle;
-use super::installations::Installations;
+use super::installations::{Installations, is_path_list};
 use super::mounts::{self, Mounts};
 use super::{python_cache, real};
 use crate::kernel::fs::host::{Host, HostStatus, resolve};
@@ -392,8 +392,7 @@ impl Host for RecordedHost {
         if it.mode() & 0o111 != 0 {
             record.source.installations.add_executable(&real);
         }
-        // Python finds an editable package through such a file.
-        if path.ends_with(".pth") || path.contains("/__editable__") && path.ends_with(".py") {
+        if path.rsplit('/').next().is_some_and(is_path_list) {
             let text = std::fs::read_to_string(&real).unwrap_or_default();
             absolute_paths_in(&text).for_each(|it| record.source.installations.add_named(it));
         }
