@@ -354,6 +354,10 @@ impl Runner for &Definition {
         self.bundle.as_deref()
     }
 
+    fn has_host_files(&self) -> bool {
+        true
+    }
+
     fn take_host_files(&self) -> HostManifest {
         self.inputs
             .manifest(self.host.take_files(), has_unwatched_code())

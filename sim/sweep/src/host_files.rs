@@ -153,10 +153,8 @@ impl HostFileRecorder {
         are_new: bool,
         reproducers: impl FnOnce() -> io::Result<Vec<OutputFolder>>,
     ) -> io::Result<()> {
-        let Some(runner) = Invocation::of_catalog()
-            .runner()
-            .filter(|it| it.is_server())
-        else {
+        let runner = Invocation::of_catalog().runner();
+        let Some(runner) = runner.filter(|it| it.has_host_files()) else {
             return Ok(());
         };
         let taken = take(&*runner);

@@ -43,12 +43,17 @@ pub trait Runner {
         None
     }
 
-    /// Takes what the runs of this process have looked up on the host since the last call.
+    /// Returns whether the runs depend on files of the host, which a manifest then records.
+    fn has_host_files(&self) -> bool {
+        false
+    }
+
+    /// Takes the host's files that the runs of this process have looked up since the last call.
     fn take_host_files(&self) -> HostManifest {
         HostManifest::default()
     }
 
-    /// Returns what a run in this process would find at the paths of `earlier`, if the runner has manifests.
+    /// Returns the files that a run in this process would find at the paths of `earlier`, if the runner has manifests.
     fn probe_host_files(&self, _earlier: &HostManifest) -> Option<HostManifest> {
         None
     }

@@ -33,8 +33,9 @@ const KEY_EXTENSIONS: [&str; 6] = ["env", "jks", "key", "keystore", "p12", "pfx"
 const SYSTEM_PREFIXES: [&str; 3] = ["/", "/usr", "/usr/local"];
 /// The folders of a prefix that hold code and its data, and no configuration.
 const CODE_FOLDERS: [&str; 7] = ["bin", "sbin", "lib", "lib32", "lib64", "libexec", "share"];
-/// The files outside those that say which libraries to load.
-const LIBRARY_SETTINGS: [&str; 4] = ["ld.so.cache", "ld.so.preload", "openssl.cnf", "pyvenv.cfg"];
+/// The ends of the paths, outside those folders, of the files that select or configure libraries.
+#[rustfmt::skip]
+const LIBRARY_SETTINGS: [&str; 5] = ["gnutls/config", "ld.so.cache", "ld.so.preload", "openssl.cnf", "pyvenv.cfg"];
 /// For each runtime, the folders with the packages that a server may consist of.
 const PACKAGE_FOLDERS: [(&str, &str); 3] = [
     ("python", "site-packages"),
@@ -290,7 +291,7 @@ impl Installations {
     pub fn is_publishable(&self, path: &Path) -> bool {
         let is_in_prefix = |it: &Path| self.prefixes.contains(it) && self.is_dedicated(it);
         let is_installed = self.is_in_code_folder(path)
-            || LIBRARY_SETTINGS.contains(&name_of(path))
+            || LIBRARY_SETTINGS.iter().any(|it| path.ends_with(it))
             || self.installed.contains(path)
             || path.ancestors().any(is_in_prefix);
         let start = start_of(path);
