@@ -19,7 +19,7 @@ use nix::unistd::Pid;
 
 use crate::Stopwatch;
 use crate::child_error::{ChildError, ProtocolError, quoted};
-use crate::crash_report::cause_of_crash;
+use crate::former_cause::cause_of_crash;
 use crate::process_tree::record_orphans;
 use crate::protocol::LineHandler;
 

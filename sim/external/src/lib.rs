@@ -34,11 +34,11 @@ mod child_error;
 #[doc(hidden)]
 pub mod client_lines;
 mod clients;
-#[cfg(unix)]
-mod crash_report;
 mod engine;
 mod engine_files;
 mod events;
+#[cfg(unix)]
+mod former_cause;
 mod handshake;
 mod peer_messages;
 mod pool;
