@@ -1,6 +1,8 @@
-//! What programs need to know about a failure, so that its message is only shown.
+//! The facts of a failure that programs use, so that its message is only shown.
 
 use serde::{Deserialize, Serialize};
+
+use crate::fingerprint::FailureCause;
 
 /// The typed facts of a failure. A result folder stores them in `failure.json`.
 ///
@@ -8,6 +10,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FailureDetails {
+    /// The facts from which the fingerprint is computed, unless only a symptom is known.
+    pub cause: Option<FailureCause>,
+    /// The wrong result that a client has observed, without the circumstances.
+    pub anomaly: Option<String>,
     /// The source location with which the engine's own text ends, such as `engine/src/log.rs:12`.
     pub site: Option<String>,
     /// The check that failed inside an audit.

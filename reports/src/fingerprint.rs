@@ -1,22 +1,47 @@
 //! Fingerprints, which group the runs that fail in the same way.
 //!
-//! A fingerprint hashes the check's name, the failure's *identity* without its seed-specific values,
-//! and any panic location. The identity of a failure that Synod's checks report comes from its kind.
-//! Otherwise it is the message. Users store fingerprints in `--known` files and issue trackers, so
-//! the computation must never change.
+//! If the [cause](FailureCause) of a failure is known, it gives the fingerprint. Otherwise the fingerprint names a
+//! *symptom*: it hashes the check's name and the failure's *identity* without its seed-specific values. The identity
+//! of a failure that Synod's checks report comes from its kind, and otherwise from its message.
+//!
+//! Releases up to 0.1.5 hashed every failure as a symptom. Users store fingerprints in `--known` files and issue
+//! trackers, so [`fingerprint`] must never change, and a run keeps its [former](FingerprintDetails) fingerprint.
 //!
 //! An unmet expectation is a statement of one scenario, so [`RunRecord::identify`] also hashes that
 //! scenario's name.
 //!
 //! [`RunRecord::identify`]: crate::record::RunRecord::identify
 
+mod cause;
 mod reworded;
 
 use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+pub use self::cause::{CauseKind, FailureCause};
 pub use self::reworded::released_template;
+
+/// The sentence for a fingerprint without a cause.
+pub(crate) const SYMPTOM_CAVEAT: &str =
+    "only a symptom is known, so this fingerprint may cover several bugs";
+
+/// The meaning of a run's fingerprint, and the other fingerprints under which users may know the run.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct FingerprintDetails {
+    /// The assertion, panic or error that the fingerprint names. Absent if it names only a symptom.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The run's fingerprint in an earlier release, if that differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub former_fingerprint: Option<String>,
+    /// The fingerprint that the run had before the `log` or `message` of a known failure gave it its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub general_fingerprint: Option<String>,
+}
 
 /// The prefix of a failure message from a run with faults outside the fault model of the system
 /// under test. The prefix is part of the fingerprint.
@@ -82,7 +107,7 @@ pub fn normalise(message: &str) -> String {
 }
 
 /// Removes the seed-specific values from an engine's own `text`.
-pub fn without_values(text: &str) -> String {
+fn without_values(text: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     let mut rest = text.chars().peekable();
     while let Some(c) = rest.next() {

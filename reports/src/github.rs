@@ -27,7 +27,7 @@ pub fn annotations(
     });
     let warnings = verdict.warnings().iter();
     let warnings = warnings.map(|it| format!("::warning title=known failure::{}", data(it)));
-    let is_new = |failure: &&Failure| !failure.is_known(&summary.known, &failure.scenario);
+    let is_new = |failure: &&Failure| !failure.is_known(&summary.known);
     let failures = summary.failures.iter().filter(is_new).map(|failure| {
         let file = file_of(&failure.scenario).map_or_else(String::new, |file| {
             format!("file={},line=1,", property(&file))

@@ -209,7 +209,14 @@ fn outcome<'a>(
         };
         failures.iter().filter_map(with_runs).collect()
     };
-    let is_known = |(failure, _): &(&Failure, u64)| failure.is_known(&summary.known, scenario);
+    let is_known = |(failure, _): &(&Failure, u64)| {
+        let scenario = scenario.to_owned();
+        Failure {
+            scenario,
+            ..(*failure).clone()
+        }
+        .is_known(&summary.known)
+    };
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
     let undecided = of(&summary.undecided);
     let element = match (failures.is_empty(), undecided.is_empty()) {

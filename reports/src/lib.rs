@@ -84,7 +84,6 @@ pub mod warnings;
 
 pub use failure::{FailureDetails, MissingWrite, WriteFate};
 pub use family::Family;
-pub use fingerprint::without_values;
 pub use warnings::COMPACTED_UNREAD;
 
 pub use fault_entry::FaultEntry;

@@ -29,7 +29,7 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
             verdicts(summary)
         ),
     ];
-    let is_new = |failure: &&Failure| !failure.is_known(&summary.known, &failure.scenario);
+    let is_new = |failure: &&Failure| !failure.is_known(&summary.known);
     let failures: Vec<_> = summary
         .failures
         .iter()
@@ -176,8 +176,7 @@ pub(crate) mod tests {
             scenarios: vec![evil()],
             reason: evil(),
             until: evil(),
-            runs: 0,
-            pattern: None,
+            ..KnownFailure::default()
         }];
         summary.vacuous = vec![vacuity_of("fault", "kill", Some(&evil()), 200)];
         summary.scenarios.insert(evil(), Default::default());

@@ -84,7 +84,7 @@ impl FailureDetails {
             fatal_line: owned(fatal_line(text)),
             in_fork: owned(Some(without_fork(text)).filter(|rest| *rest != text)),
             cited_events: citations.filter_map(number).collect::<Vec<u64>>(),
-            missing_write: None,
+            ..Self::default()
         }
     }
 }

@@ -153,6 +153,9 @@ fn meaning(summary: &Summary, verdict: &SweepVerdict) -> String {
             "The time limit ended the sweep before every named scenario had run."
         }
         Some(ReasonKind::HarnessError) => "Synod itself failed, so the results may be incomplete.",
+        Some(ReasonKind::AmbiguousKnownFailure) => {
+            "One known failure covers several causes, so it may hide a new one."
+        }
         Some(ReasonKind::CostDrift) => "No run had a new failure, but a tracked cost changed.",
         Some(ReasonKind::FailedRuns | ReasonKind::InterruptedShrinking) => {
             "A failing run ends at its first violation, so one failure can hide others."

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fingerprint::{fingerprint, scoped};
+use crate::fingerprint::{FingerprintDetails, fingerprint, scoped};
 
 /// How a run ended.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -215,6 +215,9 @@ pub struct RunRecord {
     /// The check's name and a hash that the runs with the same failure share. Present if `check` is.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub fingerprint: Option<String>,
+    /// The meaning of the fingerprint.
+    #[serde(flatten)]
+    pub identity: FingerprintDetails,
     /// The trace digest, 16 hexadecimal digits.
     pub digest: String,
     /// The number of events, excluding audit forks.
@@ -282,6 +285,7 @@ impl RunRecord {
             check: None,
             message: None,
             fingerprint: None,
+            identity: FingerprintDetails::default(),
             digest: NO_DIGEST.to_owned(),
             events: 0,
             messages_delivered: 0,
@@ -312,12 +316,25 @@ impl RunRecord {
         self.identify(fingerprint(check, message));
     }
 
-    /// Sets the fingerprint. For an unmet expectation, it also hashes the scenario's name.
+    /// Sets the fingerprint of a symptom. For an unmet expectation, it also hashes the scenario's name, which
+    /// releases up to 0.1.2 did not.
     pub fn identify(&mut self, fingerprint: String) {
+        self.identity = FingerprintDetails::default();
         self.fingerprint = Some(match self.verdict {
-            Verdict::Expectation => scoped(&fingerprint, &self.scenario),
+            Verdict::Expectation => scoped(
+                self.identity.former_fingerprint.insert(fingerprint),
+                &self.scenario,
+            ),
             _ => fingerprint,
         });
+    }
+
+    /// Gives the run a fingerprint of its own, because it has the `regex` of a known failure.
+    pub fn separate_by(&mut self, regex: &str) {
+        let own = |fingerprint: &String| scoped(fingerprint, regex);
+        self.identity.former_fingerprint = self.identity.former_fingerprint.as_ref().map(own);
+        self.identity.general_fingerprint = self.fingerprint.take();
+        self.fingerprint = self.identity.general_fingerprint.as_ref().map(own);
     }
 
     /// Returns the check that failed, or else the verdict's name.

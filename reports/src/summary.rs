@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::Coverage;
+use crate::fingerprint::FingerprintDetails;
 use crate::known::KnownFailure;
 use crate::latency::LatencyPercentiles;
 use crate::ledger::Request;
@@ -73,8 +74,11 @@ impl Verdicts {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Failure {
-    /// The check's name and a hash of the normalised message and panic location.
+    /// The name of a check, and a hash of the cause or the symptom.
     pub fingerprint: String,
+    /// The meaning of the fingerprint.
+    #[serde(flatten)]
+    pub identity: FingerprintDetails,
     /// The verdict's name: `safety`, `liveness`, ...
     pub class: String,
     /// The check that failed.
@@ -94,11 +98,15 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Returns whether an entry of `known` matches this failure in `scenario`.
-    pub fn is_known(&self, known: &[KnownFailure], scenario: &str) -> bool {
-        known
-            .iter()
-            .any(|known| known.matches(&self.fingerprint, &self.class, scenario))
+    /// Returns whether an entry of `known` matches the first run.
+    pub fn is_known(&self, known: &[KnownFailure]) -> bool {
+        known.iter().any(|known| known.matches(self))
+    }
+
+    /// Returns the fingerprint that the failure has without any `--known` file.
+    pub fn general_fingerprint(&self) -> &str {
+        let general = self.identity.general_fingerprint.as_ref();
+        general.unwrap_or(&self.fingerprint)
     }
 }
 
@@ -262,7 +270,7 @@ pub struct Summary {
     pub runs: u64,
     /// The number of runs with each verdict.
     pub verdicts: Verdicts,
-    /// The distinct failures, in order of first occurrence.
+    /// The distinct failures: first the safety violations and then the others, each in order of first occurrence.
     pub failures: Vec<Failure>,
     /// The known failures, which do not fail the sweep. Those that did not occur are listed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

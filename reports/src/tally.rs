@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::counts::entry;
 use crate::coverage::CoverageTally;
 use crate::fault_entry::FaultEntry;
-use crate::fingerprint::{fingerprint, scoped};
+use crate::fingerprint::{FingerprintDetails, fingerprint, scoped};
 use crate::interval::upper95;
 use crate::known::KnownFailure;
 use crate::latency::LatencyHistogram;
@@ -250,16 +250,17 @@ impl Tally {
     fn add_failure(&mut self, line: &ResultLine) -> bool {
         let record = &line.record;
         let new = failure_of(record);
-        if let Some(known) = self.known.iter_mut().find(|known| {
-            known.matches(&new.fingerprint, &new.class, &record.scenario)
-                && record.verdict != Verdict::Nondeterministic
-        }) {
-            known.runs += 1;
+        let is_tolerable = record.verdict != Verdict::Nondeterministic;
+        if let Some(known) = self
+            .known
+            .iter_mut()
+            .find(|it| is_tolerable && it.matches(&new))
+        {
+            known.add(&new, 1);
         }
         let failure = count_failure(&mut self.failures, record);
-        let is_known = |scenario| new.is_known(&self.known, scenario);
         let is_first =
-            failure.count == 1 || is_known(&failure.scenario) && !is_known(&record.scenario);
+            failure.count == 1 || failure.is_known(&self.known) && !new.is_known(&self.known);
         if is_first {
             self.first_runs
                 .insert(new.fingerprint.clone(), line.clone());
@@ -293,14 +294,12 @@ impl Tally {
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            let matches = |known: &&mut KnownFailure| {
-                known.matches(&failure.fingerprint, &failure.class, &failure.scenario)
-            };
-            if let Some(known) = known.iter_mut().find(matches) {
-                known.runs += failure.count;
+            if let Some(known) = known.iter_mut().find(|it| it.matches(&failure)) {
+                known.add(&failure, failure.count);
             }
             failures.push(failure);
         }
+        failures.sort_by_key(|it| it.class != Verdict::Safety.name());
         let mut faults = BTreeMap::new();
         let mut milestones = BTreeMap::new();
         let mut checks: BTreeMap<String, CheckActivity> = BTreeMap::new();
@@ -416,8 +415,13 @@ impl Tally {
                  {occurred} of {}",
                 demand.at_least_ppm, totals.runs
             );
+            let unscoped = fingerprint(EXPECTED_FAILURE, scenario);
             let failure = Failure {
-                fingerprint: scoped(&fingerprint(EXPECTED_FAILURE, scenario), scenario),
+                fingerprint: scoped(&unscoped, scenario),
+                identity: FingerprintDetails {
+                    former_fingerprint: Some(unscoped),
+                    ..FingerprintDetails::default()
+                },
                 class: Verdict::Expectation.name().to_owned(),
                 check: EXPECTED_FAILURE.to_owned(),
                 message,
@@ -456,6 +460,7 @@ pub(crate) fn count_failure<'f>(
 pub fn failure_of(record: &RunRecord) -> Failure {
     Failure {
         fingerprint: record.fingerprint().to_owned(),
+        identity: record.identity.clone(),
         class: record.verdict.name().to_owned(),
         check: record.check().to_owned(),
         message: record.message().to_owned(),

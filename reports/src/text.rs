@@ -8,6 +8,7 @@ use crate::Family;
 use crate::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES, SCENARIOS, run_name};
 use crate::coverage::Coverage;
 use crate::fault_entry::FaultEntry;
+use crate::fingerprint::SYMPTOM_CAVEAT;
 use crate::interval::upper95;
 use crate::latency::LatencyPercentiles;
 use crate::reach::is_reach_key;
@@ -41,6 +42,9 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
         let message = &failure.message;
         let shown = message.lines().take(3);
         lines.extend(shown.map(|text| format!("    {}", text.trim_end())));
+        if failure.identity.cause.is_none() && summary.failures.contains(failure) {
+            lines.push(format!("    {SYMPTOM_CAVEAT}"));
+        }
     }
     for known in &summary.known {
         lines.push(format!("  {}", known.describe()));

@@ -17,7 +17,7 @@ pub enum Status {
     Broken,
     /// Two executions of a run differed.
     Nondeterministic,
-    /// A run failed, or a tracked cost changed.
+    /// A run failed, a known failure is ambiguous, or a tracked cost changed.
     Failed,
     /// A merge lacks shards.
     Incomplete,
@@ -72,6 +72,8 @@ pub enum ReasonKind {
     Nondeterminism,
     /// Runs failed, and no known failure matches them.
     FailedRuns,
+    /// A known failure has a fingerprint of an earlier release that covers several causes.
+    AmbiguousKnownFailure,
     /// A figure of `--track` changed by more than its bound.
     CostDrift,
     /// A merge lacks shards.
@@ -96,7 +98,7 @@ impl ReasonKind {
         match self {
             Self::HarnessError => Status::Broken,
             Self::Nondeterminism => Status::Nondeterministic,
-            Self::FailedRuns | Self::CostDrift => Status::Failed,
+            Self::FailedRuns | Self::AmbiguousKnownFailure | Self::CostDrift => Status::Failed,
             Self::MissingShards => Status::Incomplete,
             Self::Interruption | Self::InterruptedShrinking => Status::Interrupted,
             Self::NothingTested | Self::Unexercised => Status::Vacuous,
@@ -141,15 +143,18 @@ impl SweepVerdict {
     /// Returns the verdict on the runs. The caller [adds](Self::add) what a summary does not show.
     pub fn of(summary: &Summary) -> Self {
         use ReasonKind as Kind;
-        let known = summary.known.iter();
         let mut verdict = Self {
             status: Status::Passed,
             exit_code: Status::Passed.exit_code(),
             reasons: Vec::new(),
-            warnings: known
-                .flat_map(|it| it.ambiguities(&summary.failures))
-                .collect(),
+            warnings: Vec::new(),
         };
+        for (sentence, is_ambiguous) in summary.known.iter().flat_map(|it| it.outdated()) {
+            match is_ambiguous {
+                true => verdict.add(Kind::AmbiguousKnownFailure, sentence),
+                false => verdict.warn([sentence]),
+            }
+        }
         let runs = &summary.verdicts;
         let differing = runs.nondeterministic.max(summary.determinism.mismatched);
         let failed = runs.failed().saturating_sub(summary.known_runs());

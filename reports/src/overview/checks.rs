@@ -123,7 +123,7 @@ fn failed<'a, Names: IntoIterator<Item = &'a str>>(
 }
 
 fn checks(overview: &Overview<'_>) -> Vec<Row> {
-    let failed = failed(overview, |failure| {
+    let mut failed = failed(overview, |failure| {
         let files = overview.files.get(&failure.fingerprint);
         let inner = files.and_then(|files| files.inner_check.as_deref());
         inner
@@ -131,6 +131,18 @@ fn checks(overview: &Overview<'_>) -> Vec<Row> {
             .into_iter()
             .chain([&*failure.check])
     });
+    // Several checks can notice one cause.
+    let by_check = |it: &Failure| overview.series.runs_by_check.get(&it.fingerprint);
+    for (check, runs) in overview
+        .summary
+        .failures
+        .iter()
+        .filter_map(by_check)
+        .flatten()
+    {
+        let state = || (State::Failed, format!("in {}", count(*runs, "run")));
+        failed.entry(check).or_insert_with(state);
+    }
     let summary = overview.summary;
     let names = overview
         .checks

@@ -1,8 +1,9 @@
 //! The sections about runs that did not pass.
 
 use super::Overview;
-use super::markup::{Limits, block, collapsed, text};
+use super::markup::{Limits, block, collapsed, sentence, text};
 use crate::aliases::{CHECKS, SCENARIOS, run_name};
+use crate::fingerprint::SYMPTOM_CAVEAT;
 use crate::summary::Failure;
 use crate::table::{count, grouped, rounded};
 
@@ -30,7 +31,7 @@ pub struct FailureFiles {
 
 pub(super) fn failures(overview: &Overview<'_>, limits: Limits) -> String {
     let summary = overview.summary;
-    let is_known = |failure: &Failure| failure.is_known(&summary.known, &failure.scenario);
+    let is_known = |failure: &Failure| failure.is_known(&summary.known);
     let mut failures: Vec<_> = summary.failures.iter().chain(&summary.undecided).collect();
     failures.retain(|failure| same_cause_as(overview, failure).is_none());
     failures.sort_by_key(|failure| is_known(failure));
@@ -72,6 +73,11 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         block("message", &failure.message),
         fingerprint = text(&failure.fingerprint),
     );
+    out += &match &failure.identity.cause {
+        Some(cause) => format!("<p>Cause: <strong>{}</strong></p>\n", text(cause)),
+        None if summary.undecided.contains(failure) => String::new(),
+        None => format!("<p class=\"note\">{}</p>\n", sentence(SYMPTOM_CAVEAT)),
+    };
     if let Some(needs) = &files.needs {
         out += &format!(
             "<p><strong>{}</strong></p>\n",

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::counts::entry;
 use crate::coverage::CoverageTally;
+use crate::known::KnownFailure;
 use crate::latency::LatencyHistogram;
 use crate::record::{RunRecord, Verdict};
 use crate::summary::Failure;
@@ -28,8 +30,11 @@ pub struct RunSeries {
     pub(super) excused: Vec<ExcusedRun>,
     /// The failures that their scenarios expect. The summary counts these runs as passed.
     pub(super) expected: Vec<Failure>,
-    /// The first run of each failure in each scenario, by fingerprint and scenario.
+    known: Vec<KnownFailure>,
+    /// The first run of each failure in each scenario, by fingerprint and scenario. A known run yields to another.
     first_runs: BTreeMap<(String, String), Failure>,
+    /// The number of runs of each fingerprint that each check has reported.
+    pub(super) runs_by_check: BTreeMap<String, BTreeMap<String, u64>>,
 }
 
 /// The coverage of the first `runs` runs.
@@ -47,6 +52,14 @@ pub(super) struct ExcusedRun {
 }
 
 impl RunSeries {
+    /// Creates an empty series for a sweep that tolerates the `known` failures.
+    pub fn tolerating(known: &[KnownFailure]) -> Self {
+        Self {
+            known: known.to_vec(),
+            ..Self::default()
+        }
+    }
+
     /// Adds the next run.
     pub fn add(&mut self, record: &RunRecord) {
         self.runs += 1;
@@ -69,7 +82,17 @@ impl RunSeries {
             _ => {
                 let failure = failure_of(record);
                 let key = (failure.fingerprint.clone(), failure.scenario.clone());
-                self.first_runs.entry(key).or_insert(failure);
+                *entry(
+                    entry(&mut self.runs_by_check, &failure.fingerprint),
+                    &failure.check,
+                ) += 1;
+                let first = self
+                    .first_runs
+                    .entry(key)
+                    .or_insert_with(|| failure.clone());
+                if first.is_known(&self.known) && !failure.is_known(&self.known) {
+                    *first = failure;
+                }
             }
         }
         if record.verdict == Verdict::Excused && self.excused.len() < EXCUSED_MAX {

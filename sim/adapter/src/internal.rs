@@ -1,6 +1,7 @@
 //! Items that only Synod's own crates use. They can change in any release.
 
 mod activity;
+mod exit_report;
 pub mod feed;
 mod file_names;
 mod host_manifest;
@@ -17,6 +18,7 @@ use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::MemoryOp;
 
 pub use self::activity::{Activity, CostPart, CpuCosts, RunStatus};
+pub use self::exit_report::ExitReport;
 pub use self::file_names::FileNames;
 pub use self::host_manifest::{
     EntryKind, HostDifference, HostFile, HostManifest, Listing, PathState,

@@ -6,6 +6,9 @@ use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
+use synod_adapter::internal::ExitReport;
+use synod_reports::fingerprint::{CauseKind, FailureCause};
+
 /// A panic that was caught.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CaughtPanic {
@@ -13,12 +16,24 @@ pub struct CaughtPanic {
     pub message: String,
     /// The source location, as `file:line` with forward slashes.
     pub place: Option<String>,
+    /// The crash of a child process that the panic stands for.
+    pub exit: Option<Box<ExitReport>>,
 }
 
 thread_local! {
     /// `Some` while this thread is inside `catch_panic`. The inner value is the location of the last
     /// panic.
     static CATCHING: RefCell<Option<Option<String>>> = const { RefCell::new(None) };
+}
+
+impl CaughtPanic {
+    /// Returns the cause with this panic's site and `message`.
+    pub(crate) fn cause(&self, message: &str) -> FailureCause {
+        FailureCause {
+            site: self.place.clone(),
+            ..FailureCause::new(CauseKind::Panic, message)
+        }
+    }
 }
 
 impl std::fmt::Display for CaughtPanic {
@@ -60,9 +75,12 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
             .downcast_ref::<&str>()
             .map(ToString::to_string)
             .or_else(|| panic.downcast_ref::<String>().cloned());
+        let exit = panic.downcast::<ExitReport>().ok();
+        let message = message.or_else(|| Some(exit.as_ref()?.reason.clone()));
         CaughtPanic {
             message: message.unwrap_or_else(|| "a panic without a message".to_owned()),
             place,
+            exit,
         }
     })
 }

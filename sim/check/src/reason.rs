@@ -1,8 +1,8 @@
 //! Typed reasons for a failure, from which its message and its fingerprint are derived.
 //!
 //! `reasons!` declares each *kind* of reason with its parameters and its sentence.
-//! The fingerprint depends on the name of the kind, so the sentence can be reworded freely. Text
-//! that Synod does not write, such as a panic message, has no kind and is hashed as it is.
+//! The fingerprint of a symptom depends on the name of the kind, so the sentence can be reworded freely. Text
+//! that Synod does not write has no kind and is hashed as it is. A [cause](FailureReason::with_cause) overrides both.
 
 mod involved;
 #[doc(hidden)]
@@ -10,7 +10,10 @@ pub mod value;
 
 use std::fmt::{self, Formatter};
 
-use synod_reports::fingerprint::{fingerprint, released_template};
+use synod_adapter::internal::ExitReport;
+use synod_reports::fingerprint::{
+    CauseKind, FailureCause, fingerprint, released_template, with_note,
+};
 use synod_reports::{FailureDetails, MissingWrite};
 
 pub use self::involved::Involved;
@@ -52,6 +55,8 @@ enum Content {
         hint: Option<String>,
     },
     Text(String),
+    /// Text, and its wording in 0.1.5.
+    Reworded(String, String),
     List(Vec<FailureReason>, &'static str),
     /// Has the kind, the sentence and the identity of the inner reason, and sets one field of the details.
     Detailed(FailureReason, Detail),
@@ -61,6 +66,14 @@ enum Content {
 enum Detail {
     Text(DetailField, String),
     MissingWrite(MissingWrite),
+    Cause(FailureCause),
+}
+
+/// Selects the current identity of a symptom, or the one that stored fingerprints have hashed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Release {
+    Current,
+    Former,
 }
 
 /// Selects a field of the details.
@@ -96,6 +109,28 @@ impl FailureReason {
         Self(Box::new(Content::Detailed(self, detail)))
     }
 
+    /// Makes `cause` give the fingerprint of any failure that has this reason.
+    #[must_use]
+    pub fn with_cause(self, cause: FailureCause) -> Self {
+        Self(Box::new(Content::Detailed(self, Detail::Cause(cause))))
+    }
+
+    /// Makes the cause of `exit` give the fingerprint.
+    #[must_use]
+    pub fn with_exit(self, kind: CauseKind, exit: &ExitReport) -> Self {
+        self.with_cause(FailureCause {
+            site: exit.site.clone(),
+            is_symptom: !exit.is_explained,
+            ..FailureCause::new(kind, &exit.cause)
+        })
+    }
+
+    /// Creates the reason that a program has ended, as `prefix` and the sentence of `exit`.
+    pub fn of_exit(kind: CauseKind, prefix: &str, exit: &ExitReport) -> Self {
+        let [text, former] = [&exit.reason, &exit.former_reason].map(|it| format!("{prefix}{it}"));
+        Self(Box::new(Content::Reworded(text, former))).with_exit(kind, exit)
+    }
+
     pub(crate) fn with_missing_write(self, write: MissingWrite) -> Self {
         let detail = Detail::MissingWrite(write);
         Self(Box::new(Content::Detailed(self, detail)))
@@ -127,7 +162,7 @@ impl FailureReason {
     pub fn kind(&self) -> Option<&'static str> {
         match &*self.0 {
             Content::Typed { kind, .. } => Some(kind),
-            Content::Text(_) => None,
+            Content::Text(_) | Content::Reworded(..) => None,
             Content::List(reasons, _) => reasons.first()?.kind(),
             Content::Detailed(reason, ..) => reason.kind(),
         }
@@ -146,44 +181,52 @@ impl FailureReason {
                 involved.kinds.push((*kind).to_owned());
                 values.iter().for_each(|(_, it)| involved.add(it));
             }
-            Content::Text(text) => involved.add_text(text),
+            Content::Text(text) | Content::Reworded(text, _) => involved.add_text(text),
             Content::Detailed(reason, detail) => {
                 reason.add_to(involved);
                 let details = &mut involved.details;
                 match detail {
                     Detail::Text(field, value) => *field(details) = Some(value.clone()),
                     Detail::MissingWrite(write) => details.missing_write = Some(write.clone()),
+                    Detail::Cause(cause) => details.cause = Some(cause.clone()),
                 }
             }
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
         }
     }
 
-    /// Returns the fingerprint of this reason under `check`.
+    /// Returns the fingerprint of this reason under `check`, as a symptom.
     pub fn fingerprint(&self, check: &str) -> String {
-        fingerprint(check, &self.identity())
+        fingerprint(check, &self.identity(Release::Current))
     }
 
-    /// Returns whether the fingerprint hashes the sentence itself.
-    pub(crate) fn is_its_own_identity(&self) -> bool {
-        let sentence = self.to_string();
-        self.identity() == sentence
+    /// Returns the fingerprint that 0.1.5 gave this reason with `note`.
+    pub(crate) fn former_fingerprint(&self, check: &str, note: Option<String>) -> String {
+        let identity = self.identity(Release::Former);
+        // A note after a bare sentence hid the sentence's source location from the hash.
+        let note = note.filter(|_| identity == self.to_string());
+        fingerprint(check, &with_note(identity, note))
     }
 
     /// Returns the text that the fingerprint hashes: the kind, and the identities of the causes. A
     /// kind that was released as a bare sentence is identified by that sentence.
-    fn identity(&self) -> String {
+    fn identity(&self, release: Release) -> String {
         match &*self.0 {
             Content::Typed { kind, values, .. } => match released_template(kind) {
-                Some(template) => fill(template, values, identity_of),
+                Some(template) => fill(template, values, &|it| identity_of(it, release)),
                 None => {
                     let causes = values.iter().filter_map(|(_, value)| value.cause());
-                    causes.fold((*kind).to_owned(), |all, it| all + ": " + &it.identity())
+                    causes.fold((*kind).to_owned(), |all, it| {
+                        all + ": " + &it.identity(release)
+                    })
                 }
             },
-            Content::Text(text) => text.clone(),
-            Content::List(reasons, separator) => join(reasons, separator, Self::identity),
-            Content::Detailed(reason, ..) => reason.identity(),
+            Content::Reworded(_, former) if release == Release::Former => former.clone(),
+            Content::Text(text) | Content::Reworded(text, _) => text.clone(),
+            Content::List(reasons, separator) => {
+                join(reasons, separator, &|it| it.identity(release))
+            }
+            Content::Detailed(reason, ..) => reason.identity(release),
         }
     }
 }
@@ -197,29 +240,31 @@ impl fmt::Display for FailureReason {
                 hint,
                 ..
             } => {
-                let sentence = fill(template, values, Value::to_string);
+                let sentence = fill(template, values, &Value::to_string);
                 hint.iter().fold(sentence, |text, hint| text + "\n" + hint)
             }
-            Content::Text(text) => text.clone(),
-            Content::List(reasons, separator) => join(reasons, separator, Self::to_string),
+            Content::Text(text) | Content::Reworded(text, _) => text.clone(),
+            Content::List(reasons, separator) => join(reasons, separator, &Self::to_string),
             Content::Detailed(reason, ..) => reason.to_string(),
         })
     }
 }
 
-type Render = fn(&FailureReason) -> String;
+type Render<'a, T> = &'a dyn Fn(&T) -> String;
 
 /// Returns what `value` adds to a fingerprint. A renamed check keeps its stored name there.
-fn identity_of(value: &Value) -> String {
+fn identity_of(value: &Value, release: Release) -> String {
     match value {
-        Value::Cause(cause) => cause.identity(),
+        Value::Cause(cause) => cause.identity(release),
+        // Every key counts as one of the random workload, whose fingerprints thereby stay.
+        Value::Key(_) if release == Release::Current => "k0".to_owned(),
         Value::Check(name) => name.clone(),
         _ => value.to_string(),
     }
 }
 
 /// Replaces each `{name}` or `{name*}` in `template` with its value, which `render` formats.
-fn fill(template: &str, values: &[(&str, Value)], render: fn(&Value) -> String) -> String {
+fn fill(template: &str, values: &[(&str, Value)], render: Render<'_, Value>) -> String {
     let piece = |(index, piece): (usize, &str)| {
         let is_placeholder = |name: &str| index % 2 == 1 && name == piece.trim_end_matches('*');
         match values.iter().find(|(name, _)| is_placeholder(name)) {
@@ -230,7 +275,7 @@ fn fill(template: &str, values: &[(&str, Value)], render: fn(&Value) -> String) 
     template.split(['{', '}']).enumerate().map(piece).collect()
 }
 
-fn join(reasons: &[FailureReason], separator: &str, render: Render) -> String {
+fn join(reasons: &[FailureReason], separator: &str, render: Render<'_, FailureReason>) -> String {
     Vec::from_iter(reasons.iter().map(render)).join(separator)
 }
 

@@ -203,6 +203,7 @@ mod tests {
             let failure = RunFailure::of_panic(&CaughtPanic {
                 message: message.to_owned(),
                 place: place.map(str::to_owned),
+                exit: None,
             });
             format!(
                 "{} {}: {}",

@@ -43,7 +43,7 @@ impl<'a> SweepReport<'a> {
         mut verdict: SweepVerdict,
     ) -> Self {
         let folder = output.path();
-        verdict.warn(general_entries(&info.known, folder, &summary.failures));
+        verdict.warn(general_entries(&info.known, &summary.failures));
         let is_finished = folder.join(SUMMARY_FILE).is_file();
         let series = is_finished.then(|| read_series(folder, info)).transpose();
         let series = series.unwrap_or_else(|error| {

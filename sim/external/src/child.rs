@@ -17,8 +17,11 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
+use synod_adapter::internal::ExitReport;
+
 use crate::Stopwatch;
 use crate::child_error::{ChildError, ProtocolError, quoted};
+use crate::crash_report::CrashReport;
 use crate::former_cause::cause_of_crash;
 use crate::process_tree::record_orphans;
 use crate::protocol::LineHandler;
@@ -208,8 +211,12 @@ impl Child {
         };
         self.stderr.fill();
         self.logs = true;
-        let cause = cause_of_crash(&String::from_utf8_lossy(&self.stderr.bytes));
-        ChildError::Exited { status, cause }
+        let stderr = String::from_utf8_lossy(&self.stderr.bytes);
+        let lines = Vec::from_iter(stderr.lines().filter(|line| !line.trim().is_empty()));
+        let error = CrashReport::find(&lines).map(|it| (it.message, it.site));
+        let ending = format!("ended with {status}");
+        let former = cause_of_crash(&stderr).map_or(ending.clone(), |it| format!("{ending}: {it}"));
+        ChildError::Exited(Box::new(ExitReport::new(&ending, error, former)))
     }
 
     /// Returns the lines of standard error in this step, without the middle of a long text.

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use synod_adapter::internal::ExitReport;
 use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 
 use crate::protocol::VERSION;
@@ -15,12 +16,8 @@ const QUOTED_CHARS_MAX: usize = 300;
 pub(crate) enum ChildError {
     #[error("could not be started: {0}")]
     Start(std::io::Error),
-    /// Holds the exit status, and the line of standard error that explains it best.
-    #[error("ended with {status}{}", .cause.as_ref().map_or(String::new(), |it| format!(": {it}")))]
-    Exited {
-        status: String,
-        cause: Option<String>,
-    },
+    #[error("{}", .0.reason)]
+    Exited(Box<ExitReport>),
     #[error(
         "did not answer within {0:?}; if it is not stuck, make it flush its standard output, or \
          raise --step-timeout"
@@ -48,7 +45,12 @@ impl ChildError {
         let prefix = match self {
             Self::Hung(_) => HANG_PREFIX,
             Self::Flooded(_) | Self::Invalid { .. } => MISUSE_PREFIX,
-            Self::Start(_) | Self::Exited { .. } => "",
+            Self::Start(_) => "",
+            Self::Exited(exit) => std::panic::resume_unwind(Box::new(ExitReport {
+                reason: format!("{culprit} {}", exit.reason),
+                former_reason: format!("{culprit} {}", exit.former_reason),
+                ..(**exit).clone()
+            })),
         };
         // `panic!` would add a location in this crate, which is not to blame.
         std::panic::resume_unwind(Box::new(format!("{prefix}{culprit} {self}")))

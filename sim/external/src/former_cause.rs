@@ -1,9 +1,9 @@
-//! Finds the cause of a crash in a program's standard error.
+//! Finds the line of a child's standard error that 0.1.5 has hashed into the fingerprint of a crash.
 //!
-//! Runtimes surround the cause with source lines, stack frames and hints, each in its own format.
-//! The cause is part of a failure's fingerprint, so it must be the same in every process.
+//! Stored `--known` files and issue markers depend on it, so it must not change. `crash_report` finds the cause.
 
 use crate::child_error::quoted;
+use crate::crash_report::without_addresses;
 
 /// A cause, and the index of the line on which its report starts.
 type Report = (usize, String);
@@ -16,22 +16,6 @@ pub(crate) fn cause_of_crash(stderr: &str) -> Option<String> {
     let latest = reports.into_iter().flatten().max().map(|(_, cause)| cause);
     let cause = latest.as_deref().or_else(|| last_message(&lines))?;
     Some(quoted(&without_addresses(cause)))
-}
-
-/// Removes the address from Python's `<Log object at 0x7f3a>` and from Ruby's `#<Log:0x7f3a>`.
-fn without_addresses(cause: &str) -> String {
-    let (mut kept, mut rest) = (String::new(), cause);
-    while let Some((before, after)) = rest.split_once("0x") {
-        let object = before.strip_suffix(" at ").or(before.strip_suffix(':'));
-        if let Some(object) = object.filter(|it| it.contains('<')) {
-            kept += object;
-            rest = after.trim_start_matches(|it: char| it.is_ascii_hexdigit());
-        } else {
-            kept.extend([before, "0x"]);
-            rest = after;
-        }
-    }
-    kept + rest
 }
 
 /// Whether `line` is blank, or a trailer of Node.js, Rust, `go run` or npm.

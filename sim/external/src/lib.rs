@@ -34,6 +34,8 @@ mod child_error;
 #[doc(hidden)]
 pub mod client_lines;
 mod clients;
+#[doc(hidden)]
+pub mod crash_report;
 mod engine;
 mod engine_files;
 mod events;

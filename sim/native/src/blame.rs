@@ -81,7 +81,7 @@ pub(crate) fn evidence(kernel: &Kernel, process: ProcessId, log: &ServerLog) -> 
     );
     lines.extend(
         log.earlier_error()
-            .map(|line| format!("the last error line is: {line}")),
+            .map(|line| format!("an earlier error line is: {line}")),
     );
     if kernel.tasks.exit_of(process) == Some(Exit::Status(127)) {
         lines.push(

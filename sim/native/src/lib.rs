@@ -23,6 +23,7 @@
 //! | `startup`, `admin` | Run the commands that form a cluster, and those of the operator. |
 //! | `trial` | Names the keys of a server file that do not work in a run without faults. |
 //! | `blame` | Tells an exit that the emulated kernel may have caused from a bug. |
+//! | `exit_report`, `backtrace` | Find the cause of an exit, in the log or in the stack of a signal. |
 //! | `clients` | Turn the simulator's operations into RESP, HTTP or JSON lines. |
 //! | `frames`, `server_log` | Carry segments between replicas, with the role that the sender has logged. |
 //! | `host` | The host's files as a server sees them, and their manifest. |
@@ -33,11 +34,13 @@
 
 mod admin;
 mod antithesis;
+mod backtrace;
 mod blame;
 mod clients;
 mod cpu_costs;
 mod digest_output;
 mod error;
+mod exit_report;
 mod frames;
 mod host;
 mod kernel;

@@ -8,7 +8,6 @@ use crate::admin::AdminCommands;
 use crate::antithesis::AssertionReader;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
-use crate::kernel::crashes::Crash;
 use crate::kernel::fs::disk::DiskRequest;
 use crate::kernel::fs::{DATA, mount};
 use crate::kernel::memory::{MILLISECOND, SECOND};
@@ -22,7 +21,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{self, Role, ServerLog};
 use crate::startup::Startup;
 use crate::step::{MachineInput, Response, Stimulus};
-use crate::{blame, frames, setup};
+use crate::{blame, exit_report, frames, setup};
 
 /// The monotonic clock when a server starts. Programs subtract timeouts from it.
 pub(crate) const UPTIME: u64 = 3600 * SECOND;
@@ -295,7 +294,7 @@ impl Machine {
 
     /// Halts the replica, unless the emulated kernel may have caused the server's exit.
     fn report_exit(
-        &self,
+        &mut self,
         process: ProcessId,
         exit: Exit,
         out: &mut Vec<Output>,
@@ -314,16 +313,13 @@ impl Machine {
                 .iter()
                 .map(|line| Output::Note(format!("(synod) {line}"))),
         );
-        // A note leaves the fingerprint unchanged.
-        let note = (blame::crash(kernel, process).filter(Crash::is_fault))
-            .map(|crash| crash.to_string())
-            .or_else(|| Some(log.error_before_last_line()?.to_string()))
-            .map(|cause| format!(" [note: after {cause:.300}]"))
-            .unwrap_or_default();
+        let report = exit_report::of(kernel, process, exit, log);
         out.push(Output::Halt {
-            reason: format!("the server {exit}: {}{note}", log.cause()),
+            reason: report.reason.clone(),
             damaged: false,
         });
+        let observations = &mut self.response.observations;
+        observations.push(Observation::Exit(Box::new(report)));
         Ok(())
     }
 

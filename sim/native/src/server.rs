@@ -477,7 +477,6 @@ impl Subject for Server {
             uses_server_suite: true,
             has_open_options: true,
             is_unmodifiable: true,
-            explains_halts: true,
             limits_own_steps: true,
             has_locks: file.client.lock.is_some(),
             refuses_old_copies: file.refuses_old_copies,

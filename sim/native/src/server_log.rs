@@ -1,11 +1,11 @@
 //! Splits a server's output into lines, and follows the role that they show.
 
 use std::collections::VecDeque;
-use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use synod_adapter::fact::ROUNDS_PER_ERA;
 use synod_adapter::internal::{AssertionKind, Observation, template};
+use synod_external::crash_report::{CrashReport, has_error_level, starts_fatal_report};
 
 use crate::kernel::output::LineBuffer;
 use crate::server_file::{LeaderPatterns, Pattern, ServerFile};
@@ -18,23 +18,10 @@ const QUOTED_BYTES: usize = 1000;
 /// Enough for a stack trace to leave the line that precedes it.
 const RECENT_LINES: usize = 400;
 const TAIL_LINES: usize = 12;
+/// Enough for the first stack of a fatal report.
+const REPORT_LINES: usize = 100;
 
-/// Matches the usual marks of an error: a word, a level in JSON, or glog's prefix.
-static ERROR: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"(?i:\b(err|error|fatal|panic|crit|critical)\b)|:"[EF]"|^[EF]\d{4} "#)
-        .expect("the pattern is valid")
-});
-
-/// Matches a line whose level is error or above. Unlike [`ERROR`], it ignores a warning that quotes an error.
-static ERROR_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
-    let word = "(?i:err|error|fatal|panic|crit|critical)";
-    let marks = format!(
-        r#"\b(ERR|ERROR|FATAL|PANIC|CRIT|CRITICAL)\b|(^|\[|level"?[=:] ?"?){word}\b|:"[EF]"|^[EF]\d{{4}} | [EC] \| | panicked at "#
-    );
-    Regex::new(&marks).expect("the pattern is valid")
-});
-/// The characters at the start of a line in which its level must be.
-const LEVEL_CHARACTERS: usize = 72;
+const SILENCE: &str = "it logged nothing";
 const TEMPLATE_CHARACTERS: usize = 160;
 
 /// Returns the patterns of `file` that some run should match, by name. A trial cannot test those of `[leader]` that
@@ -55,8 +42,7 @@ pub(crate) fn observations(
     file: &'static ServerFile,
     line: &str,
 ) -> impl Iterator<Item = Observation> {
-    let is_error = ERROR_LEVEL.is_match(&format!("{line:.LEVEL_CHARACTERS$}"));
-    let error = is_error
+    let error = has_error_level(line)
         .then(|| Observation::ErrorLine(format!("{:.TEMPLATE_CHARACTERS$}", template(line))));
     let reached = milestones(file).filter(|(_, pattern)| matches(&pattern.0, line));
     reached
@@ -101,6 +87,8 @@ impl Role {
 pub(crate) struct ServerLog {
     unfinished: LineBuffer<LINE_MAX>,
     recent: VecDeque<String>,
+    /// The start of a fatal report that has pushed itself out of `recent`.
+    long_report: Vec<String>,
     has_cut_line: bool,
 }
 
@@ -116,8 +104,14 @@ impl ServerLog {
             lines.extend(Some(printable(&line)).filter(|text| !text.is_empty()));
         }
         lines.iter().for_each(|line| status::on_log_line(line));
-        self.recent
-            .drain(..self.recent.len().saturating_sub(RECENT_LINES));
+        let old = self.recent.len().saturating_sub(RECENT_LINES);
+        for line in self.recent.drain(..old) {
+            if starts_fatal_report(&line) {
+                self.long_report = vec![line];
+            } else if (1..REPORT_LINES).contains(&self.long_report.len()) {
+                self.long_report.push(line);
+            }
+        }
         lines
     }
 
@@ -131,9 +125,8 @@ impl ServerLog {
         })
     }
 
-    /// Returns the index of the line that best explains an exit: the message of a panic in Go or Rust, the
-    /// cause of a recent Java exception, or else the last line.
-    fn cause_index(&self) -> usize {
+    /// Returns the line that 0.1.5 has hashed into the fingerprint of an exit. The choice must not change.
+    pub fn former_cause(&self) -> &str {
         let last = self.recent.len().saturating_sub(1);
         let of_go = self
             .recent
@@ -153,60 +146,41 @@ impl ServerLog {
                 .filter(|at| last - at <= TAIL_LINES)?;
             self.recent.iter().take(end).rposition(|it| !is_frame(it))
         };
-        of_go
+        let index = of_go
             .or_else(of_java)
-            .or_else(|| Some(last.min(of_rust()? + 1)))
-            .unwrap_or(last)
-    }
-
-    pub fn cause(&self) -> &str {
+            .or_else(|| Some(last.min(of_rust()? + 1)));
         self.recent
-            .get(self.cause_index())
-            .map_or("it logged nothing", String::as_str)
+            .get(index.unwrap_or(last))
+            .map_or(SILENCE, String::as_str)
     }
 
-    /// Returns the first lines and those up to the [cause](Self::cause), indented. A usage error is
-    /// usually at the start.
+    fn lines(&self) -> Vec<&str> {
+        let lines = self.long_report.iter().chain(&self.recent);
+        lines.map(String::as_str).collect()
+    }
+
+    /// Returns the cause of the program's exit.
+    pub fn cause(&self) -> Option<CrashReport> {
+        CrashReport::find(&self.lines())
+    }
+
+    /// Returns the first lines and the last ones, indented. A usage error is usually at the start.
     pub fn excerpt(&self) -> String {
-        let mut lines = Vec::from_iter(
-            self.recent
-                .iter()
-                .take(self.cause_index())
-                .map(String::as_str),
-        );
-        lines.push(self.cause());
+        let mut lines = self.lines();
+        // The frames or the usage text after the cause would displace it.
+        lines.truncate(self.cause().map_or(usize::MAX, |it| it.line + 3));
         if lines.len() > TAIL_LINES + 4 {
             lines.splice(3..lines.len() - TAIL_LINES, ["..."]);
         }
+        lines.extend(lines.is_empty().then_some(SILENCE));
         format!("    {}", lines.join("\n    "))
     }
 
-    /// Returns the last error among the last lines, if the [cause](Self::cause) is only a line that follows it.
-    pub fn error_before_last_line(&self) -> Option<&str> {
-        let is_recent = |error: &&str| {
-            self.recent
-                .iter()
-                .rev()
-                .take(TAIL_LINES)
-                .any(|line| line == error)
-        };
-        self.earlier_error()
-            .filter(|error| self.cause_index() + 1 == self.recent.len() && is_recent(error))
-    }
-
-    /// Returns the last line that looks like an error, unless that is the [cause](Self::cause).
+    /// Returns the last error before the [cause](Self::cause), which may have led to it.
     pub fn earlier_error(&self) -> Option<&str> {
-        let lines = self.recent.iter().take(self.cause_index() + 1);
-        // A message of several lines can end with one that has only the prefix.
-        let has_message = |line: &str| {
-            ERROR
-                .find(line)
-                .is_some_and(|mark| line[mark.end()..].contains(char::is_alphabetic))
-        };
-        lines
-            .map(String::as_str)
-            .rfind(|line| has_message(line))
-            .filter(|line| *line != self.cause())
+        let mut lines = self.lines();
+        lines.truncate(self.cause().map_or(usize::MAX, |it| it.line));
+        lines.into_iter().rfind(|line| has_error_level(line))
     }
 }
 
@@ -267,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cause_of_an_exit_precedes_its_stack_trace() {
+    fn the_former_cause_of_an_exit_precedes_its_stack_trace() {
         let frames = "\tat a.B.c(B.java:1)\n".repeat(30);
         for (output, cause) in [
             (format!("a.Error: x\n{frames}exiting\n"), "a.Error: x"),
@@ -283,8 +257,18 @@ mod tests {
         ] {
             let mut log = ServerLog::default();
             log.push(output.as_bytes());
-            assert_eq!(log.cause(), cause);
+            assert_eq!(log.former_cause(), cause);
         }
+    }
+
+    #[test]
+    fn a_dump_of_all_goroutines_does_not_displace_the_cause() {
+        let stack = "goroutine 7 [select]:\nmain.serve()\n\t/src/a.go:7 +0x1c8\n";
+        let mut log = ServerLog::default();
+        log.push(format!("fatal error: z\n{}", stack.repeat(RECENT_LINES)).as_bytes());
+        let cause = log.cause().unwrap();
+        assert_eq!(cause.message, "fatal error: z");
+        assert_eq!(cause.site.unwrap(), "a.go:7");
     }
 
     #[test]

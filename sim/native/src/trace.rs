@@ -8,7 +8,7 @@ pub mod cpu;
 mod file_mappings;
 mod filter;
 mod first_stack;
-mod functions;
+pub mod functions;
 mod host_instructions;
 mod loader;
 mod memory_copy;

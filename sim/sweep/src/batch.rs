@@ -58,9 +58,7 @@ impl BatchRunner<'_> {
             order.push(report.number, (report.line, report.cpu_ns));
             while let Some((mut line, cpu_ns)) = order.pop() {
                 let record = &mut line.record;
-                if record.verdict.is_failure()
-                    && failure_of(record).is_known(self.known, &record.scenario)
-                {
+                if record.verdict.is_failure() && failure_of(record).is_known(self.known) {
                     record.verdict = Verdict::Excused;
                 }
                 let target = done.next().expect("every result has a target");

@@ -1,6 +1,6 @@
 //! Reads the file of known failures (`--known`).
 //!
-//! Each entry has a fingerprint, a reason, an expiry date and, optionally, the scenarios that it
+//! Each entry has one or more fingerprints, a reason, an expiry date and, optionally, the scenarios that it
 //! applies to and a pattern for a line of the event log or for the message.
 
 use std::path::Path;
@@ -27,7 +27,7 @@ struct File {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
-    fingerprint: Spanned<String>,
+    fingerprint: Spanned<toml::Value>,
     #[serde(default)]
     scenarios: Vec<String>,
     log: Option<Spanned<String>>,
@@ -47,9 +47,31 @@ fn invalid<T>(value: &Spanned<T>, title: impl Into<String>, help: &str) -> Probl
 }
 
 impl Entry {
+    /// Returns the fingerprints, of which there is at least one.
+    fn listed(&self) -> Result<Vec<&str>, Problem> {
+        let value = self.fingerprint.get_ref();
+        let values = value
+            .as_array()
+            .map_or(std::slice::from_ref(value), Vec::as_slice);
+        let listed = Option::<Vec<_>>::from_iter(values.iter().map(toml::Value::as_str));
+        listed.filter(|it| !it.is_empty()).ok_or_else(|| {
+            let help =
+                r#"write "agreement-1a2b3c4d", or ["agreement-1a2b3c4d", "prefix-5e6f7a8b"]"#;
+            invalid(
+                &self.fingerprint,
+                "`fingerprint` is neither a string nor a list of strings",
+                help,
+            )
+        })
+    }
+
     /// Returns the entry without its pattern.
     fn general(&self) -> Result<KnownFailure, Problem> {
-        let fingerprint = self.fingerprint.get_ref();
+        let listed = self.listed()?;
+        let fingerprint = *listed
+            .iter()
+            .find(|it| !is_fingerprint(it))
+            .unwrap_or(&listed[0]);
         let Some(until) = self.until.get_ref().as_str().filter(|it| is_date(it)) else {
             return Err(invalid(
                 &self.until,
@@ -74,7 +96,11 @@ impl Entry {
             ));
         }
         Ok(KnownFailure {
-            fingerprint: CHECKS.stored(fingerprint).to_owned(),
+            fingerprint: CHECKS.stored(listed[0]).to_owned(),
+            other_fingerprints: listed[1..]
+                .iter()
+                .map(|it| CHECKS.stored(it).to_owned())
+                .collect(),
             scenarios: self
                 .scenarios
                 .iter()
@@ -82,8 +108,7 @@ impl Entry {
                 .collect(),
             reason: self.reason.get_ref().clone(),
             until: until.to_owned(),
-            runs: 0,
-            pattern: None,
+            ..KnownFailure::default()
         })
     }
 
@@ -114,7 +139,7 @@ impl Entry {
                 "quote a part that only this failure has",
             ));
         }
-        if !is_fingerprint(&general.fingerprint) {
+        if !general.listed().all(is_fingerprint) {
             let title = format!("`{key}` needs a whole fingerprint");
             return Err(invalid(
                 &self.fingerprint,
@@ -193,7 +218,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pr
         if stored.until.as_str() < today {
             expired.push(format!(
                 "the known failure {} expired after {} and counts as a failure again: {}",
-                entry.fingerprint.get_ref(),
+                entry.listed()?.join(", "),
                 stored.until,
                 entry.reason.get_ref()
             ));
@@ -253,7 +278,7 @@ pub fn misspelt_checks(known: &[KnownFailure], checks: &[&str]) -> Vec<String> {
             "a known failure names the unknown check `{name}`; did you mean `{near}`?"
         ))
     };
-    let named = known.iter().map(|known| known.fingerprint.as_str());
+    let named = known.iter().flat_map(KnownFailure::listed);
     let unknown = named.filter(|name| !checks.contains(name));
     unknown.filter_map(hint).collect()
 }

@@ -4,6 +4,7 @@ use regex_lite::Regex;
 use synod_check::trace::packed_log::EventLog;
 use synod_reports::known::{KnownFailure, Searched};
 use synod_reports::record::RunRecord;
+use synod_reports::tally::failure_of;
 
 /// Gives a failure the fingerprint of the first entry whose pattern it has. `log` is called only if one applies.
 pub(crate) fn refine(
@@ -12,23 +13,19 @@ pub(crate) fn refine(
     log: impl FnOnce() -> EventLog,
 ) {
     let log = std::cell::LazyCell::new(log);
-    let refined = known.iter().find(|entry| {
-        entry.pattern.as_ref().is_some_and(|pattern| {
-            let general = KnownFailure {
-                fingerprint: pattern.general.clone(),
-                ..(*entry).clone()
-            };
-            general.matches(
-                record.fingerprint(),
-                record.verdict.name(),
-                &record.scenario,
-            ) && Regex::new(&pattern.regex).is_ok_and(|regex| match pattern.searched {
-                Searched::Log => log.iter().any(|line| regex.is_match(&line.text)),
-                Searched::Message => regex.is_match(record.message()),
-            })
-        })
+    let regex = known.iter().find_map(|entry| {
+        let pattern = entry.pattern.as_ref()?;
+        let mut separated = record.clone();
+        separated.separate_by(&pattern.regex);
+        let has_pattern = |regex: Regex| match pattern.searched {
+            Searched::Log => log.iter().any(|line| regex.is_match(&line.text)),
+            Searched::Message => regex.is_match(record.message()),
+        };
+        (entry.matches(&failure_of(&separated))
+            && Regex::new(&pattern.regex).is_ok_and(has_pattern))
+        .then_some(&pattern.regex)
     });
-    if let Some(entry) = refined {
-        record.identify(entry.fingerprint.clone());
+    if let Some(regex) = regex {
+        record.separate_by(regex);
     }
 }

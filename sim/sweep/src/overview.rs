@@ -28,7 +28,7 @@ use crate::{bounded_read, stored_details};
 /// # Errors
 /// Fails if the results cannot be read.
 pub fn read_series(path: &Path, info: &RunInfo) -> Result<RunSeries, FolderError> {
-    let mut series = RunSeries::default();
+    let mut series = RunSeries::tolerating(&info.known);
     for line in results(path, info)? {
         series.add(&line?.1.record);
     }

@@ -122,7 +122,7 @@ impl RunInfo {
 
     /// Whether `failure` matches one of the known failures.
     pub fn is_known(&self, failure: &Failure) -> bool {
-        failure.is_known(&self.known, &failure.scenario)
+        failure.is_known(&self.known)
     }
 
     /// Returns an empty tally for the runs of this sweep.

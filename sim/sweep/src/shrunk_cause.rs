@@ -8,7 +8,6 @@ use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Failure;
 use synod_reports::table::count;
-use synod_reports::without_values;
 use synod_scenario::plan::Plan;
 
 use crate::rerecord::spec_of_reproducer;
@@ -69,18 +68,9 @@ pub(crate) fn describe(plan: &Plan, check: &str) -> String {
     )
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Cause {
-    FatalLine(String),
-    /// A wrong result, with the size of the cluster and the kinds of fault in the shrunk run.
-    WrongResult(u8, BTreeSet<&'static str>),
-}
-
-fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
+/// Returns the size of the cluster and the kinds of fault in the shrunk run of a wrong result.
+fn cause_of(folder: &Path, failure: &Failure) -> Option<(u8, BTreeSet<&'static str>)> {
     let details = stored_details(folder, failure);
-    if let Some(line) = &details.fatal_line {
-        return Some(Cause::FatalLine(without_values(line)));
-    }
     let is_audit = failure.check == LAST_QUORUM_AUDIT;
     let inner_check = details.inner_check.as_ref().filter(|_| is_audit);
     if inner_check.unwrap_or(&failure.check) != LINEARIZABILITY {
@@ -102,7 +92,7 @@ fn cause_of(folder: &Path, failure: &Failure) -> Option<Cause> {
             kind
         }
     });
-    Some(Cause::WrongResult(
+    Some((
         plan.cluster.replicas,
         kinds.chain(is_audit.then_some(CRASHES[0])).collect(),
     ))
@@ -134,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_are_grouped_by_their_fatal_line_or_their_shrunk_faults() {
+    fn failures_are_grouped_by_their_shrunk_faults() {
         let folder = tempfile::tempdir().unwrap();
         let failures = [
             (
@@ -147,21 +137,6 @@ mod tests {
                 LINEARIZABILITY,
                 "never written",
                 "[[step]]\nhold = '1s'\npause = 'r1'",
-            ),
-            (
-                "unexplained-halt",
-                "r1 halted: the server died of SIGABRT: index 7",
-                "",
-            ),
-            (
-                LAST_QUORUM_AUDIT,
-                "at r2, the server died of SIGABRT: index 9",
-                "",
-            ),
-            (
-                "unexplained-halt",
-                "r1 stopped: the server died of SIGABRT: index 7 [note: after no file]",
-                "",
             ),
         ]
         .map(|(check, message, steps)| {
@@ -180,7 +155,7 @@ mod tests {
         let name = |index: usize| failures[index].fingerprint.clone();
         assert_eq!(
             duplicates(folder.path(), failures.iter()),
-            [(name(1), name(0)), (name(4), name(3))].into()
+            [(name(1), name(0))].into()
         );
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 pub use synod_assert::collector::Kind;
 
+use super::ExitReport;
 use crate::ids::{Client, FaultNumber};
 use crate::server::TaskOutcome;
 
@@ -27,6 +28,8 @@ pub enum Observation {
     UnrecognisedReply(String),
     /// The template of a line of the engine's log that reports an error.
     ErrorLine(String),
+    /// The server has ended, and this step halts its replica.
+    Exit(Box<ExitReport>),
     /// The description of some output of the engine that no check has seen.
     DroppedInput(String),
     /// The output at this index of the step is a note that is no line of the engine's own log.

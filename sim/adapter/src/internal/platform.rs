@@ -25,8 +25,6 @@ pub struct Platform {
     pub has_open_options: bool,
     /// Whether the user cannot change the engine's code, for example to report more events.
     pub is_unmodifiable: bool,
-    /// Whether the reason of a halt is the engine's own diagnosis, which then also explains a stalled audit.
-    pub explains_halts: bool,
     /// Whether the engine's runner limits the CPU time of a step, in place of the watchdog.
     pub limits_own_steps: bool,
     /// Whether a replica takes [`Task::Lock`](crate::server::Task::Lock).

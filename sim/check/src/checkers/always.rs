@@ -1,6 +1,7 @@
 //! The `always` check: the engine's own `always` and `unreachable` assertions hold.
 
 use synod_adapter::assert::collector::Kind;
+use synod_reports::fingerprint::{CauseKind, FailureCause};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
@@ -42,7 +43,8 @@ impl Checker for AlwaysChecker {
         };
         // The name is part of the fingerprint, and the details are not.
         let name = FailureReason::text(evaluation.name)
-            .with_detail(|details| &mut details.assertion, evaluation.name);
+            .with_detail(|details| &mut details.assertion, evaluation.name)
+            .with_cause(FailureCause::new(CauseKind::Assertion, evaluation.name));
         Err(match evaluation.kind {
             Kind::Unreachable => unreachable_reached(node, name, details),
             _ => always_violated(node, name, details),

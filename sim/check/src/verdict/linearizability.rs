@@ -25,6 +25,10 @@ pub(super) const BUDGET: Budget = Budget {
 
 /// Returns the failure for a key that is not linearizable. `anomaly` describes why, if known.
 pub(super) fn not_linearizable(key: &[u8], anomaly: Option<FailureReason>) -> RunFailure {
+    let anomaly = anomaly.map(|it| {
+        let text = it.to_string();
+        it.with_detail(|details| &mut details.anomaly, &text)
+    });
     let parts = [history_not_linearizable(key.to_vec())]
         .into_iter()
         .chain(anomaly);

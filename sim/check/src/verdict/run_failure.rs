@@ -1,7 +1,7 @@
 //! The failure that ends a run.
 
 use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
-use synod_reports::fingerprint::{fingerprint, with_note};
+use synod_reports::fingerprint::{BEYOND_CONTRACT, CauseKind, FailureCause, with_note};
 use synod_reports::record::{RunRecord, Verdict};
 
 use super::inconclusive::InconclusiveReason;
@@ -23,6 +23,8 @@ pub struct RunFailure {
     pub reason: FailureReason,
     /// The circumstances, which do not affect the fingerprint.
     pub note: Option<String>,
+    /// Whether the run has faults outside the engine's fault model.
+    is_beyond_model: bool,
 }
 
 impl RunFailure {
@@ -33,6 +35,7 @@ impl RunFailure {
             check,
             reason,
             note: None,
+            is_beyond_model: false,
         }
     }
 
@@ -52,19 +55,31 @@ impl RunFailure {
     /// interface (`port: `) is a panic under the check [`PORT`], and one in a user's state machine is
     /// under `state-machine`. Any other falls under [`PANIC`].
     pub fn of_panic(panic: &CaughtPanic) -> Self {
-        if let Some(reason) = StateMachineChecker::of_panic(panic, None) {
-            return Self::new(Verdict::Panic, StateMachineChecker::NAME, reason);
-        }
-        let (class, check, text) = if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
-            (Verdict::Panic, PORT, misuse.to_owned())
+        let whole = FailureReason::text(panic.to_string());
+        let (class, check, reason) = if let Some(exit) = &panic.exit {
+            (
+                Verdict::Panic,
+                PANIC,
+                FailureReason::of_exit(CauseKind::Panic, "", exit),
+            )
+        } else if let Some(reason) = StateMachineChecker::of_panic(panic, None) {
+            (Verdict::Panic, StateMachineChecker::NAME, reason)
+        } else if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
+            (Verdict::Panic, PORT, FailureReason::text(misuse))
         } else if let Some(hang) = panic.message.strip_prefix(HANG_PREFIX) {
-            (Verdict::Lost, HANG, hang.to_owned())
-        } else if panic.message.starts_with("contract ") {
-            (Verdict::Safety, CONTRACT, panic.to_string())
+            (Verdict::Lost, HANG, FailureReason::text(hang))
+        } else if let Some(contract) = panic.message.strip_prefix("contract ") {
+            let name = contract.split(':').next().unwrap_or_default();
+            let cause = FailureCause::new(CauseKind::Contract, name);
+            (Verdict::Safety, CONTRACT, whole.with_cause(cause))
         } else {
-            (Verdict::Panic, PANIC, panic.to_string())
+            (
+                Verdict::Panic,
+                PANIC,
+                whole.with_cause(panic.cause(&panic.message)),
+            )
         };
-        Self::new(class, check, FailureReason::text(text))
+        Self::new(class, check, reason)
     }
 
     /// Adds `note`, unless the failure already has one.
@@ -72,6 +87,12 @@ impl RunFailure {
     pub fn with_note(mut self, note: Option<String>) -> Self {
         self.note = self.note.or(note);
         self
+    }
+
+    /// Labels a failure of a run with faults outside the engine's fault model. It gets a fingerprint of its own.
+    pub fn mark_beyond_model(&mut self) {
+        let parts = vec![FailureReason::text(BEYOND_CONTRACT), self.reason.clone()];
+        (self.reason, self.is_beyond_model) = (FailureReason::list(parts, ""), true);
     }
 
     /// Renders the message of a result record.
@@ -84,12 +105,18 @@ impl RunFailure {
         record.verdict = self.class;
         record.check = Some(self.check.to_owned());
         record.message = Some(self.message());
-        // A note after a bare sentence hides the sentence's source location from the hash. Stored
-        // fingerprints depend on that.
-        record.identify(match self.reason.is_its_own_identity() {
-            true => fingerprint(self.check, record.message()),
-            false => self.reason.fingerprint(self.check),
+        let cause = self.reason.involved().details.cause;
+        record.identify(match &cause {
+            Some(cause) => cause.fingerprint(self.is_beyond_model),
+            None => self.reason.fingerprint(self.check),
         });
+        let former = self
+            .reason
+            .former_fingerprint(self.check, self.note.clone());
+        if former != record.fingerprint() {
+            record.identity.former_fingerprint.get_or_insert(former);
+        }
+        record.identity.cause = cause.filter(|it| !it.is_symptom).map(|it| it.to_string());
     }
 }
 

@@ -99,13 +99,8 @@ impl StateMachineChecker {
         let writes = writes
             .map(|it| format!("; writes: {it}"))
             .unwrap_or_default();
-        Some(machine_panicked(
-            method,
-            operation,
-            message.to_owned(),
-            place,
-            writes,
-        ))
+        let reason = machine_panicked(method, operation, message.to_owned(), place, writes);
+        Some(reason.with_cause(panic.cause(message)))
     }
 
     /// Returns the reason for a `panic` within the first `count` writes. Resumes one of the workload.

@@ -18,6 +18,7 @@ use synod_check::checkers::filter::{CheckFilter, EXPECTATION};
 use synod_check::panics::catch_panic;
 use synod_check::trace::event_record::TypedTrace;
 use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PANIC};
+use synod_reports::fingerprint::FingerprintDetails;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_scenario::choices::PPM_CERTAIN;
@@ -236,6 +237,7 @@ fn apply_expected_failure(
         // The sweep compares the share of failing runs with the scenario's minimum.
         record.verdict = Verdict::Pass;
         (record.check, record.message, record.fingerprint) = (None, None, None);
+        record.identity = FingerprintDetails::default();
     }
     ExpectedFailure::Absent
 }

@@ -7,14 +7,12 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::involved_in;
 use synod_check::panics::catch_panic;
-use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::EventLogRecorder;
 use synod_check::trace::event_record::TypedTrace;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::packed_log::EventLog;
 use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::{RunFailure, TestOracle};
-use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::warnings::UNFINISHED_AUDIT;
 use synod_scenario::choices::Branch;
@@ -102,8 +100,7 @@ impl<J: TestOracle> Run<J> {
             .as_mut()
             .filter(|_| self.world.cluster().config.exceeds_fault_model())
         {
-            let parts = vec![FailureReason::text(BEYOND_CONTRACT), failure.reason.clone()];
-            failure.reason = FailureReason::list(parts, "");
+            failure.mark_beyond_model();
         }
         let recorded_failure = failure
             .as_ref()

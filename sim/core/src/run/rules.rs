@@ -8,7 +8,6 @@ use synod_check::verdict::{PORT, RunFailure};
 use synod_reports::record::Verdict;
 use synod_scenario::fault::FaultBudget;
 
-use crate::world::UnexplainedHalt;
 use crate::world::cluster::DynCluster;
 
 synod_check::reasons! {
@@ -77,11 +76,7 @@ impl RunRules {
         if !self.check_filter.is_enabled(UNEXPLAINED_HALT) {
             return Ok(());
         }
-        let UnexplainedHalt { node, reason, .. } = halt;
-        let mut text = FailureReason::text(reason);
-        if cluster.config.platform.explains_halts {
-            text = text.with_detail(|details| &mut details.fatal_line, reason);
-        }
+        let (node, text) = (&halt.node, halt.to_reason(""));
         let reason = if cluster.storage_checks.injected.copy_lost(*node) {
             halt_despite_copy(*node, text)
         } else if halt.damaged {

@@ -5,10 +5,12 @@ use synod_adapter::time::Span;
 use synod_check::checkers::filter::REPLICA_AUDIT;
 use synod_check::reason::FailureReason;
 use synod_check::verdict::RunFailure;
+use synod_reports::fingerprint::CauseKind;
 use synod_reports::record::Verdict;
 
 use crate::world::audit_state::outage::format_nodes;
 use crate::world::cluster::DynCluster;
+use crate::world::machine::State;
 use synod_scenario::plan::Plan;
 
 const LOST_STORE: &str = "all data is lost: the cluster has acknowledged writes, but keeps replying that their store does not exist";
@@ -23,7 +25,7 @@ pub(super) enum StallAfter {
 
 /// Adds a note to a `stall` of the `healed` replicas of `cluster`, or turns it into the loss of data that it shows.
 pub(super) fn explain_stall(
-    stall: RunFailure,
+    mut stall: RunFailure,
     cluster: &DynCluster<'_>,
     plan: &Plan,
     healed: &[Node],
@@ -44,13 +46,25 @@ pub(super) fn explain_stall(
         .with_note(Some(format!("{circumstances}: {reply}")));
     }
     // An exit explains the stall better than any key.
+    let seen = &cluster.trackers.observations;
+    let has_halted = |node: &&Node| matches!(cluster.machines[**node].state, State::Halted { .. });
+    let mut exits = healed
+        .iter()
+        .filter(has_halted)
+        .filter_map(|it| Some((it, seen.exits.get(it)?)));
+    if let Some((node, exit)) = exits
+        .next()
+        .filter(|_| stall.reason.involved().details.cause.is_none())
+    {
+        stall.reason = stall.reason.with_exit(CauseKind::Exit, exit);
+        return stall.with_note(Some(format!("at {node}, {}", exit.reason)));
+    }
     if !platform.lists_tolerated_faults
         || healed.is_empty()
         || cluster.storage_checks.unexplained_halt.as_ref().is_some()
     {
         return stall;
     }
-    let seen = &cluster.trackers.observations;
     let note = if let Some(failure) = &seen.recovery_failure {
         let words = Vec::from_iter(failure.split_whitespace());
         Some(format!("`operator.recover` {:.300}", words.join(" ")))

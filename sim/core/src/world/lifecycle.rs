@@ -197,9 +197,11 @@ impl<'o> Lifecycle<'_, 'o> {
                 let why = format_args!("it may halt, because {lost}");
                 self.ctx.trace(node, "excused", why);
             }
-            None => self
-                .storage_checks
-                .check_unforced_halt(node, reason, damaged),
+            None => {
+                let exit = self.trackers.observations.exits.get(&node);
+                self.storage_checks
+                    .check_unforced_halt(node, reason, damaged, exit);
+            }
         }
     }
 

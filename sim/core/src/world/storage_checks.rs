@@ -2,8 +2,11 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::ExitReport;
 use synod_adapter::time::Instant;
+use synod_check::reason::FailureReason;
 use synod_port::files::DiskOp;
+use synod_reports::fingerprint::{CauseKind, FailureCause};
 
 use super::config::RunConfig;
 use super::disk::Disk;
@@ -21,6 +24,20 @@ pub struct UnexplainedHalt {
     pub reason: String,
     /// Whether the replica blamed corruption of its disk.
     pub damaged: bool,
+    /// The exit of the replica's server, if that is the halt.
+    pub exit: Option<ExitReport>,
+}
+
+impl UnexplainedHalt {
+    /// Returns `prefix` and the reason of the halt, which is the cause of the failure that cites it.
+    pub fn to_reason(&self, prefix: &str) -> FailureReason {
+        match &self.exit {
+            Some(exit) => FailureReason::of_exit(CauseKind::Exit, prefix, exit)
+                .with_detail(|details| &mut details.fatal_line, &self.reason),
+            None => FailureReason::text(format!("{prefix}{}", self.reason))
+                .with_cause(FailureCause::new(CauseKind::Exit, &self.reason)),
+        }
+    }
 }
 
 /// The record of injected disk faults, and the results of the checks that rely on the disks.
@@ -78,9 +95,15 @@ impl StorageChecks {
 
     /// Checks a halt that no lost data forces. Only I/O errors can explain it, and only if it does
     /// not blame corruption (`damaged`).
-    pub fn check_unforced_halt(&mut self, node: Node, reason: &str, damaged: bool) {
+    pub fn check_unforced_halt(
+        &mut self,
+        node: Node,
+        reason: &str,
+        damaged: bool,
+        exit: Option<&ExitReport>,
+    ) {
         if damaged || !self.injected.io_kept_failing(node) {
-            self.record_unexplained(node, reason, damaged);
+            self.record_unexplained(node, reason, damaged, exit);
         }
     }
 
@@ -89,24 +112,36 @@ impl StorageChecks {
     pub fn check_corruption_report(&mut self, node: Node, fact: &Fact) {
         match fact {
             Fact::FoundDamage(file) if !self.injected.explains_damage(node) => {
-                self.record_unexplained(node, &format!("it found corruption in {file}"), true);
+                self.record_unexplained(
+                    node,
+                    &format!("it found corruption in {file}"),
+                    true,
+                    None,
+                );
             }
             // No replica can tell a bad sector from read errors that outlast its retries.
             Fact::Repairs { .. }
                 if !self.injected.reads_kept_failing(node) && !self.injected.copy_lost(node) =>
             {
-                self.record_unexplained(node, "it started to repair its log", true);
+                self.record_unexplained(node, "it started to repair its log", true, None);
             }
             _ => {}
         }
     }
 
-    fn record_unexplained(&mut self, node: Node, reason: &str, damaged: bool) {
+    fn record_unexplained(
+        &mut self,
+        node: Node,
+        reason: &str,
+        damaged: bool,
+        exit: Option<&ExitReport>,
+    ) {
         self.unexplained_halt
             .get_or_insert_with(|| UnexplainedHalt {
                 node,
                 reason: reason.to_owned(),
                 damaged,
+                exit: exit.cloned(),
             });
     }
 

@@ -1,17 +1,24 @@
-//! Finds the function that contains an address of an ELF file, from its unwind table or from Go's table.
+//! Finds the function that contains an address of an ELF file, from its unwind table or from Go's table, and its caller.
 
 use std::ops::Range;
 
 use elf::abi::{PT_GNU_EH_FRAME, PT_LOAD};
 use elf::segment::ProgramHeader;
-use gimli::{BaseAddresses, EhFrame, EhFrameHdr, LittleEndian, UnwindSection};
+use gimli::{
+    BaseAddresses, CfaRule, EhFrame, EhFrameHdr, EndianSlice, FrameDescriptionEntry, LittleEndian,
+    RegisterRule, UnwindContext, UnwindSection, X86_64,
+};
 use memchr::memmem;
+
+use crate::kernel::crashes::Frame;
+
+type Table<'a> = EndianSlice<'a, LittleEndian>;
 
 /// What follows the version byte in the header of Go's table on x86-64.
 const GO_MAGIC: &[u8] = b"\xff\xff\xff\0\0\x01\x08";
 
 /// The functions of one file. Addresses are those at which it was linked.
-pub(super) struct Functions<'a> {
+pub(crate) struct Functions<'a> {
     file: &'a [u8],
     segments: &'a [ProgramHeader],
     /// The starts of Go's functions in ascending order, and the end of the last one.
@@ -63,6 +70,53 @@ impl<'a> Functions<'a> {
     }
 
     fn unwound(&self, address: u64) -> Option<Range<u64>> {
+        let (_, _, entry) = self.unwind_entry(address)?;
+        // The entry of a signal trampoline starts one byte before its code.
+        (!entry.is_signal_trampoline()).then(|| entry.initial_address()..entry.end_address())
+    }
+
+    /// Returns the frame that has called `frame`, which is at `address`. `word` reads the stack.
+    pub fn caller(
+        &self,
+        address: u64,
+        frame: Frame,
+        word: &dyn Fn(u64) -> Option<u64>,
+    ) -> Option<Frame> {
+        let ((frames, bases, entry), mut context) =
+            (self.unwind_entry(address)?, UnwindContext::new());
+        let row = entry
+            .unwind_info_for_address(&frames, &bases, &mut context, address)
+            .ok()?;
+        let stack = match *row.cfa() {
+            CfaRule::RegisterAndOffset {
+                register: X86_64::RSP,
+                offset,
+            } => frame.stack.wrapping_add_signed(offset),
+            CfaRule::RegisterAndOffset {
+                register: X86_64::RBP,
+                offset,
+            } => frame.base.wrapping_add_signed(offset),
+            _ => return None,
+        };
+        let saved = |register| match row.register(register)? {
+            RegisterRule::Offset(offset) => word(stack.wrapping_add_signed(offset)),
+            _ => None,
+        };
+        Some(Frame {
+            instruction: saved(X86_64::RA)?,
+            stack,
+            base: saved(X86_64::RBP).unwrap_or(frame.base),
+        })
+    }
+
+    fn unwind_entry(
+        &self,
+        address: u64,
+    ) -> Option<(
+        EhFrame<Table<'a>>,
+        BaseAddresses,
+        FrameDescriptionEntry<Table<'a>>,
+    )> {
         let index = self
             .segments
             .iter()
@@ -81,8 +135,7 @@ impl<'a> Functions<'a> {
             .table()?
             .fde_for_address(&frames, &bases, address, EhFrame::cie_from_offset)
             .ok()?;
-        // The entry of a signal trampoline starts one byte before its code.
-        (!entry.is_signal_trampoline()).then(|| entry.initial_address()..entry.end_address())
+        Some((frames, bases, entry))
     }
 
     /// Reads the addresses in the `pclntab` at this offset of the file. Go's package `debug/gosym` has its layouts.

@@ -12,7 +12,7 @@ pub struct TargetFailure {
     pub class: Verdict,
     /// The name of the failed check.
     pub check: String,
-    /// What distinguishes failures of the same check: the source location of an assertion or panic,
+    /// The fact that distinguishes failures of the same check: the fingerprint of the cause,
     /// the text of an expectation, or the check that failed inside an audit's fork.
     pub site: Option<String>,
 }
@@ -38,6 +38,7 @@ pub fn target_failure(record: &RunRecord, trace: &TypedTrace) -> Option<TargetFa
     let check = record.check.clone().filter(|_| class.is_failure())?;
     let details = trace.involved(record).details;
     let site = match check.as_str() {
+        _ if details.cause.is_some() => details.cause.map(|it| it.fingerprint(false)),
         EXPECTATION => details.expectation,
         FENCING_AUDIT | LAST_QUORUM_AUDIT if class == Verdict::Safety => details.inner_check,
         _ => details.site,

@@ -329,12 +329,9 @@ impl<J: TestOracle> Audits<'_, J> {
                     .map_err(found_after_outage)
             }
             (QuorumReadResult::TooFew(symptoms), RequiredAvailability::Answers) => {
-                let exit = fork
-                    .unexplained_halt()
-                    .filter(|_| fork.subject().declared_platform().explains_halts);
+                let exit = fork.unexplained_halt().filter(|it| it.exit.is_some());
                 let symptoms = if let Some(exit) = exit {
-                    let text = FailureReason::text(format!("at {}, {}", exit.node, exit.reason));
-                    text.with_detail(|details| &mut details.fatal_line, &exit.reason)
+                    exit.to_reason(&format!("at {}, ", exit.node))
                 } else if symptoms.is_empty() {
                     quorum_is_ready()
                 } else {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::Node;
 use synod_adapter::assert::collector;
-use synod_adapter::internal::{AssertionKind, Observation};
+use synod_adapter::internal::{AssertionKind, ExitReport, Observation};
 use synod_adapter::time::Instant;
 use synod_reports::Family;
 
@@ -22,6 +22,8 @@ pub(crate) struct ObservationTracker {
     pub counts: BTreeMap<Family, BTreeMap<String, u64>>,
     /// The reported values of each part of the replicas' local states.
     pub local_state: BTreeMap<String, BTreeMap<Node, String>>,
+    /// The last exit of each replica's server.
+    pub exits: BTreeMap<Node, ExitReport>,
     /// The replica that has last violated an assertion.
     pub last_violator: Option<Node>,
     /// The time and the text of each replica's last reply that the clients' store does not exist.
@@ -42,6 +44,7 @@ impl Trackers {
             Observation::RunnerError(error) => _ = seen.runner_error.get_or_insert(error),
             Observation::UnrecognisedReply(reply) => seen.mark(Family::UnrecognisedReply, reply),
             Observation::ErrorLine(line) => seen.mark(Family::LoggedError, line),
+            Observation::Exit(report) => _ = seen.exits.insert(node, *report),
             Observation::DroppedInput(input) => seen.mark(Family::DroppedInput, input),
             Observation::RunnerNote(index) => seen.runner_notes.push(index),
             Observation::IndefiniteReply | Observation::LockReply(_) => {
