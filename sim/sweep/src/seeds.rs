@@ -120,32 +120,74 @@ impl Shard {
     /// Fails if the variables are set but do not form a valid shard.
     pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, String> {
         // The index variable, the count variable, and the index of the first shard.
-        const SYSTEMS: [(&str, &str, u64); 6] = [
+        const SYSTEMS: [(&str, &str, u64); 5] = [
             ("SYNOD_SHARD_INDEX", "SYNOD_SHARD_TOTAL", 1),
             ("CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
             ("CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
             ("BUILDKITE_PARALLEL_JOB", "BUILDKITE_PARALLEL_JOB_COUNT", 0),
             ("JOB_COMPLETION_INDEX", "JOB_COMPLETIONS", 0),
-            ("SLURM_PROCID", "SLURM_NTASKS", 0),
         ];
-        for (index, total, first) in SYSTEMS {
-            let (Some(place), Some(of)) = (variable(index), variable(total)) else {
-                continue;
-            };
-            let shard = number(&place).zip(number(&of)).and_then(|(place, of)| {
-                Some(Self {
-                    index: place.checked_sub(first)?.checked_add(1)?,
-                    of,
-                })
-            });
-            return match shard {
-                Some(shard) if (1..=shard.of).contains(&shard.index) => Ok(Some(shard)),
-                _ => Err(format!(
-                    "{index}={place} and {total}={of} are not a valid shard: pass --shard K/N"
-                )),
-            };
+        let mut systems = SYSTEMS.into_iter();
+        if let Some(system) = systems.find(|(index, ..)| variable(index).is_some()) {
+            return Self::of_variables(&variable, system).map(Some);
         }
-        Ok(None)
+        // A batch script has SLURM_NTASKS too, but only `srun` starts that many processes.
+        let tasks = ("SLURM_PROCID", "SLURM_STEP_NUM_TASKS", 0);
+        let task = variable(tasks.1)
+            .map(|_| Self::of_variables(&variable, tasks))
+            .transpose()?;
+        let job = variable("SLURM_ARRAY_TASK_ID")
+            .map(|_| Self::of_slurm_array(&variable))
+            .transpose()?;
+        Ok(match (job, task) {
+            (Some(job), Some(task)) => Some(Self {
+                index: (job.index - 1)
+                    .saturating_mul(task.of)
+                    .saturating_add(task.index),
+                of: job.of.saturating_mul(task.of),
+            }),
+            _ => job.or(task),
+        })
+    }
+
+    fn of_variables(
+        variable: &dyn Fn(&str) -> Option<String>,
+        (index, total, first): (&str, &str, u64),
+    ) -> Result<Self, String> {
+        let place = variable(index).unwrap_or_default();
+        let of = variable(total).ok_or_else(|| {
+            format!("{index} is set, but {total} is not: set it, or pass --shard K/N")
+        })?;
+        let shard = number(&place).zip(number(&of)).and_then(|(place, of)| {
+            let index = place.checked_sub(first)?.checked_add(1)?;
+            (index <= of).then_some(Self { index, of })
+        });
+        shard.ok_or_else(|| {
+            format!("{index}={place} and {total}={of} are not a valid shard: pass --shard K/N")
+        })
+    }
+
+    /// The indices of an array may start anywhere, and have any step.
+    fn of_slurm_array(variable: &dyn Fn(&str) -> Option<String>) -> Result<Self, String> {
+        let value = |name| number(&variable(&format!("SLURM_ARRAY_TASK_{name}"))?);
+        let shard = || {
+            let (first, of) = (value("MIN")?, value("COUNT")?);
+            let (place, last) = (
+                value("ID")?.checked_sub(first)?,
+                value("MAX")?.checked_sub(first)?,
+            );
+            let step = last.checked_div(of.checked_sub(1)?).unwrap_or(1).max(1);
+            let is_regular = step * (of - 1) == last && place % step == 0 && place <= last;
+            is_regular.then_some(Self {
+                index: place / step + 1,
+                of,
+            })
+        };
+        shard().ok_or_else(|| {
+            "SLURM_ARRAY_TASK_ID, _MIN, _MAX and _COUNT do not describe evenly spaced tasks: submit a range such as \
+             --array=1-32, or pass --shard K/N"
+                .to_owned()
+        })
     }
 }
 
@@ -252,5 +294,37 @@ mod tests {
         );
         assert_eq!(with(&[("JOB_COMPLETION_INDEX", "0")]), Ok(None));
         assert!(with(&[("CI_NODE_INDEX", "0"), ("CI_NODE_TOTAL", "4")]).is_err());
+    }
+
+    #[test]
+    fn each_task_of_a_slurm_array_has_its_own_shard() {
+        let detect = |array: &str, more: &[(&str, &str)]| {
+            let names = ["ID", "MIN", "MAX", "COUNT"].map(|it| format!("SLURM_ARRAY_TASK_{it}"));
+            let all = names
+                .iter()
+                .map(String::as_str)
+                .zip(array.split_whitespace());
+            let all = Vec::from_iter(all.chain(more.iter().copied()));
+            let found =
+                Shard::detect(|name| Some(all.iter().find(|it| it.0 == name)?.1.to_owned()));
+            found
+                .map(|it| it.map(|it| it.to_string()).unwrap_or_default())
+                .ok()
+        };
+        let script = [("SLURM_PROCID", "0"), ("SLURM_NTASKS", "4")];
+        let step = [("SLURM_PROCID", "2"), ("SLURM_STEP_NUM_TASKS", "4")];
+        for (array, more, shard) in [
+            ("1 0 1 2", &script[..], Some("2/2")),
+            ("1 1 32 32", &[], Some("1/32")),
+            ("5 1 7 4", &[], Some("3/4")),
+            ("1 0 1 2", &step, Some("7/8")),
+            ("", &step, Some("3/4")),
+            ("", &script, Some("")),
+            ("3 1 8 3", &[], None),
+            ("1", &script, None),
+            ("", &[("JOB_COMPLETION_INDEX", "0")], None),
+        ] {
+            assert_eq!(detect(array, more).as_deref(), shard, "{array} {more:?}");
+        }
     }
 }
