@@ -11,7 +11,7 @@ pub const BUILT_IN: &str = "synod";
 /// The shell words that precede the subcommand. Unset while a built-in engine is tested.
 ///
 /// This is a global because functions that are told no engine show commands: the scenario loader, the
-/// `Display` of errors, and [`issue`](crate::triage::issue). It never affects a run.
+/// `Display` of errors, and the reports. It never affects a run.
 static PROGRAM: OnceLock<String> = OnceLock::new();
 
 /// Records that the shell words `program` test this process's engine.
@@ -29,14 +29,14 @@ pub fn with(arguments: &str) -> String {
     format!("{} {arguments}", installed().unwrap_or(BUILT_IN))
 }
 
-/// Returns the command that replays `file`, which is beside a report, with `flags`. It has no absolute
-/// path, because reports are moved and published.
-pub fn replay_beside_report(file: &str, flags: &str) -> String {
-    match installed() {
-        Some(program) => format!(
+/// Returns the command that replays `file`, which is relative to a page, with `flags`. It does not name the page's
+/// folder, because results are moved, renamed and published.
+pub fn replay_beside_page(program: &str, file: &str, flags: &str) -> String {
+    match program {
+        BUILT_IN => format!("{BUILT_IN} replay {file}{flags}  # run in the folder of this report"),
+        _ => format!(
             "{program} replay \"${{REPORT?}}/{file}\"{flags}  # run where the sweep ran; REPORT is the folder of this report"
         ),
-        None => format!("{BUILT_IN} replay {file}{flags}  # run in the folder of this report"),
     }
 }
 

@@ -34,7 +34,7 @@
 //! | one run | [`record`], [`line`](mod@line), and [`page`] for the HTML report |
 //! | aggregation | [`tally`], [`summary`], [`verdict`], [`coverage`], [`latency`], [`typical_latency`] |
 //! | rendering a summary | [`overview`], [`text`], [`markdown`], [`junit`], [`github`] |
-//! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`triage`], [`correlation`] |
+//! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`baseline`], [`triage`], [`correlation`] |
 //! | detection of injected bugs | [`hunt`], [`ablation`], [`ablation_tables`] |
 //! | comparison and benchmarks | [`comparison`], [`track`], [`measurement`] |
 //! | JSON Schemas of the files | [`schema`] |
@@ -43,6 +43,7 @@
 pub mod ablation;
 pub mod ablation_tables;
 pub mod aliases;
+pub mod baseline;
 pub mod command;
 pub mod comparison;
 pub mod correlation;

@@ -37,7 +37,11 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
         .chain(&summary.undecided)
         .collect();
     if !failures.is_empty() {
-        let rows: Vec<_> = failures.iter().take(SHOWN_MAX).map(|it| row(it)).collect();
+        let rows: Vec<_> = failures
+            .iter()
+            .take(SHOWN_MAX)
+            .map(|it| row(summary, it))
+            .collect();
         parts.push(table::markdown(
             &[
                 "class",
@@ -79,9 +83,12 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
     parts.join("\n")
 }
 
-fn row(failure: &Failure) -> Vec<String> {
+fn row(summary: &Summary, failure: &Failure) -> Vec<String> {
+    let status = summary
+        .status_of(failure)
+        .map(|it| format!(", {}", it.name()));
     vec![
-        clipped(&failure.class),
+        clipped(&failure.class) + &status.unwrap_or_default(),
         clipped(CHECKS.shown(&failure.check)),
         grouped(failure.count),
         clipped(&run_name(&failure.scenario, failure.seed)),
@@ -98,6 +105,7 @@ fn notes(summary: &Summary) -> Vec<String> {
         .map(|it| format!("vacuous: {}", vacuity(it)));
     vacuous
         .chain(unavailable_notes(summary))
+        .chain(summary.absent_failures().iter().map(|it| it.describe()))
         .chain(summary.known.iter().map(|known| known.describe()))
         .chain(crate::ledger::notes(summary))
         .collect()

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::baseline::{AbsentFailure, BaselineComparison, FailureStatus};
 use crate::coverage::Coverage;
 use crate::fingerprint::FingerprintDetails;
 use crate::known::KnownFailure;
@@ -276,6 +277,9 @@ pub struct Summary {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(deserialize_with = "crate::message_reader::known_failures")]
     pub known: Vec<KnownFailure>,
+    /// The comparison with the sweep that `--baseline` names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<BaselineComparison>,
     /// The distinct reasons for inconclusive runs, in order of first occurrence.
     #[serde(default)]
     pub undecided: Vec<Failure>,
@@ -390,6 +394,20 @@ impl Summary {
             peak_rss_bytes: self.peak_rss_bytes,
             by_scenario: self.cpu_seconds_by_scenario.clone(),
         }
+    }
+
+    /// Returns whether `failure` is new or ongoing, if the sweep has a baseline and the run has failed.
+    pub fn status_of(&self, failure: &Failure) -> Option<FailureStatus> {
+        let baseline = self
+            .baseline
+            .as_ref()
+            .filter(|_| !self.undecided.contains(failure));
+        baseline.map(|it| it.status_of(failure))
+    }
+
+    /// Returns the failures that only the baseline has.
+    pub fn absent_failures(&self) -> &[AbsentFailure] {
+        self.baseline.as_ref().map_or(&[], |it| &it.absent)
     }
 
     /// Returns the number of runs with a known failure.

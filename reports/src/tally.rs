@@ -347,6 +347,7 @@ impl Tally {
             verdicts,
             failures,
             known,
+            baseline: None,
             undecided: self.undecided.clone(),
             vacuous: Vec::new(),
             requests: Vec::new(),

@@ -32,7 +32,10 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
     )];
     for failure in summary.failures.iter().chain(&summary.undecided) {
         lines.push(format!(
-            "  {} `{}` in {}, first {} [{}]",
+            "  {}{} `{}` in {}, first {} [{}]",
+            summary
+                .status_of(failure)
+                .map_or(String::new(), |it| format!("{}: ", it.name())),
             failure.class,
             CHECKS.shown(&failure.check),
             count(failure.count, "run"),
@@ -46,6 +49,12 @@ pub fn render(summary: &Summary, verdict: &SweepVerdict, title: &str) -> String 
             lines.push(format!("    {SYMPTOM_CAVEAT}"));
         }
     }
+    lines.extend(
+        summary
+            .absent_failures()
+            .iter()
+            .map(|it| format!("  {}", it.describe())),
+    );
     for known in &summary.known {
         lines.push(format!("  {}", known.describe()));
     }

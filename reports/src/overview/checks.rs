@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use super::Overview;
 use super::markup::{Limits, sentence, table, text};
 use crate::aliases::CHECKS;
@@ -12,14 +14,15 @@ use crate::text::missing_input;
 use crate::{Family, ledger};
 
 /// Whether a check could run in a sweep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Availability {
     /// The check ran whenever it had input, and counted its comparisons.
     Counted,
     /// The check ran, and counts nothing.
     Uncounted,
     /// The check could not run, for this reason.
-    Unavailable(&'static str),
+    Unavailable(String),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -39,11 +39,9 @@ pub(super) fn failures(overview: &Overview<'_>, limits: Limits) -> String {
         .iter()
         .map(|failure| card(overview, failure, is_known(failure)));
     let (cards, note) = limits.join(cards, failures.len());
-    cards
-        + &note
-        + &limits.list(&Vec::from_iter(
-            summary.known.iter().map(|it| it.describe()),
-        ))
+    let absent = summary.absent_failures().iter().map(|it| it.describe());
+    let known = summary.known.iter().map(|it| it.describe());
+    cards + &note + &limits.list(&Vec::from_iter(absent.chain(known)))
 }
 
 fn same_cause_as<'a>(overview: &'a Overview<'_>, failure: &Failure) -> Option<&'a String> {
@@ -59,12 +57,15 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
     let files = overview.files.get(&failure.fingerprint).unwrap_or(&none);
     let mut out = format!(
         "<article class=\"failure{}\" data-fingerprint=\"{fingerprint}\">\n\
-         <h3><code>{}</code> <span class=\"tag\">{}{}</span> <span class=\"note\">{fingerprint}</span></h3>\n\
+         <h3><code>{}</code> <span class=\"tag\">{}{}{}</span> <span class=\"note\">{fingerprint}</span></h3>\n\
          <p class=\"rate\">{} of {} ({} %).{} The first is {}:</p>\n{}",
         if is_known { " known" } else { "" },
         text(CHECKS.shown(&failure.check)),
         text(&failure.class),
         if is_known { ", known" } else { "" },
+        summary
+            .status_of(failure)
+            .map_or(String::new(), |it| format!(", {}", it.name())),
         grouped(failure.count),
         count(summary.runs, "run"),
         rounded(failure.count as f64 * 100.0 / summary.runs.max(1) as f64),
@@ -88,7 +89,7 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         out += &shrunk_run(file);
     }
     if !files.replay.is_empty() {
-        out += "<p>To replay it, in the sweep's working directory:</p>\n";
+        out += "<p>To replay it:</p>\n";
         out += &block("command", &files.replay);
     }
     let links = files

@@ -110,9 +110,10 @@ fn each_check_and_assertion_has_its_state() {
         line
     });
     let page = page_of(lines, |overview| {
-        overview
-            .checks
-            .insert("votes".to_owned(), Availability::Unavailable("it is off"));
+        overview.checks.insert(
+            "votes".to_owned(),
+            Availability::Unavailable("it is off".into()),
+        );
         overview
             .checks
             .insert("terms".to_owned(), Availability::Counted);

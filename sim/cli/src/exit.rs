@@ -103,6 +103,7 @@ mod tests {
         let text = String::new;
         summary.failures.push(Failure {
             fingerprint: text(),
+            identity: Default::default(),
             class: text(),
             check: HARNESS_CHECK.to_owned(),
             message: text(),

@@ -63,6 +63,11 @@ pub(crate) fn failure_summary(
     summary_parts(report, scenario, replay_command, RECENT_LINES).concat()
 }
 
+/// Returns the summary for a file, which has no commands.
+pub(crate) fn stored_summary(report: &JobReport) -> String {
+    summary_parts(report, None, "", RECENT_LINES).concat()
+}
+
 /// Returns only the sections of the summary that show the causes.
 pub(crate) fn cause_sections(report: &JobReport) -> String {
     let [_, causes, _] = summary_parts(report, None, "", RECENT_LINES);
@@ -180,7 +185,7 @@ pub(crate) fn section(heading: &str, rows: impl IntoIterator<Item = impl AsRef<s
     format!("\n{heading}:\n{body}")
 }
 
-/// Returns commands to paste into a shell, each with a comment that says what it shows.
+/// Returns commands to paste into a shell, each with a comment on its output. Without `replay`, there are none.
 fn next_commands(
     replay: &str,
     filter: &EventFilter,
@@ -202,7 +207,7 @@ fn next_commands(
     let width = width.unwrap_or_default();
     commands
         .iter()
-        .filter(|(options, _)| !options.is_empty())
+        .filter(|(options, _)| !options.is_empty() && !replay.is_empty())
         .map(|(options, purpose)| format!("{replay}{options:width$}  # {purpose}"))
         .collect()
 }

@@ -53,6 +53,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use synod_sweep::Invocation;
 use synod_sweep::build::{self, BuildInfo};
 
+mod baseline;
 mod bench;
 mod bugs;
 mod built_in_servers;
@@ -78,6 +79,7 @@ mod merge;
 mod new_harness;
 mod options;
 mod profile;
+mod provenance;
 mod replay;
 mod run;
 mod run_selector;

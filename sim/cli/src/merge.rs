@@ -9,6 +9,7 @@ use synod_sweep::merge::{Error, ShardSet};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{check_output, overview_file};
 
+use crate::baseline::BaselineOption;
 use crate::github_actions::check_step_summary;
 use crate::options::{Format, GlobalOptions};
 use crate::summary::{print_excuses, print_reproduce_commands, print_verdict};
@@ -34,6 +35,8 @@ pub struct MergeArgs {
     /// The folder for the merged results
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR", required = true)]
     out: PathBuf,
+    #[command(flatten)]
+    baseline: BaselineOption,
     /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
@@ -49,15 +52,20 @@ pub(crate) fn run(
     for reason in &shards.skipped {
         warn(&format!("skipped {reason}"));
     }
-    let mut guard = OutputGuard::new(invocation, shards.input_files());
+    let mut guard = OutputGuard::new(
+        invocation,
+        shards.input_files().chain(arguments.baseline.input_files()),
+    );
+    let baseline = arguments.baseline.read(shards.info())?;
     let folder = check_output(&mut guard, "--out", &arguments.out)?;
     let step_summary = check_step_summary(&mut guard)?;
-    let (info, summary) = shards
+    let (info, mut summary) = shards
         .merge_into(folder.clone())
         .map_err(|error| match error {
             Error::Input(message) => CommandError::usage(message),
             Error::Output(message) => CommandError::harness(message),
         })?;
+    summary.baseline = baseline.map(|it| it.compare(&summary));
     let title = shards.title();
     let mut report = SweepReport::new(&folder, &info, &summary, shards.verdict(&summary));
     report.title.clone_from(&title);

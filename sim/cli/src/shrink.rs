@@ -48,12 +48,12 @@ pub struct ShrinkArgs {
     out: Option<PathBuf>,
     /// The maximum number of events in all trial runs together, in millions [default: 60, or 1 for a
     /// slow engine such as one under --exec,
-    /// or 300,000 events with --server]
+    /// or 0.3 with --server]
     #[arg(
         long,
         env = "SYNOD_BUDGET",
         value_name = "MILLIONS",
-        value_parser = units::count::<u64>(1..1_000_000),
+        value_parser = units::millions(1),
     )]
     budget: Option<u64>,
     /// Stop after this much wall-clock time and keep the best result so far

@@ -23,6 +23,7 @@ use synod_reports::verdict::{ReasonKind, Status, SweepVerdict};
 use synod_reports::{command, reach};
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
 use synod_sweep::host_files::{Mismatch, StoredManifest};
+use synod_sweep::job::JobReport;
 use synod_sweep::outputs::{OutputFile, OutputFolder, OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
 use synod_sweep::printable::printable;
@@ -38,6 +39,7 @@ use synod_sweep::shrink_job::event_budget;
 use synod_sweep::track_file::Comparison;
 use synod_sweep::{Invocation, build, known_failures, retention};
 
+use crate::baseline::BaselineOption;
 use crate::github_actions::check_step_summary;
 use crate::host_comparison::check_bundle_option;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
@@ -51,7 +53,7 @@ use crate::terminal::{
     self, CommandError, fail, own_command, print, print_stderr, shell_quote, warn,
 };
 use crate::track::TrackOptions;
-use crate::{exit, interrupt, slow_runs, units};
+use crate::{exit, interrupt, provenance, slow_runs, units};
 
 /// Arguments of `sweep`.
 #[derive(Args, Clone, Debug)]
@@ -72,7 +74,7 @@ scenario by weight from the default suite, which is the whole library except neg
 regressions/. With --exec it is short/, and with --server servers/. The library is ./scenarios if that folder exists, and otherwise built in. Built-in names work in both cases.
 
 Results go to target/synod/<run-id>/, and target/synod/latest links to the newest folder. Failures \
-with the same fingerprint (check, normalised message and panic site) are reported once, with a \
+with the same fingerprint (their cause, or else their symptom) are reported once, with a \
 reproducer.")]
 pub struct SweepArgs {
     /// Scenario files, folders, or names in the library [default: the default suite]
@@ -91,7 +93,7 @@ pub struct SweepArgs {
     /// without limit, except in the nightly profile
     #[arg(long, env = "SYNOD_TIME", value_name = "TIME", value_parser = units::duration)]
     time: Option<Duration>,
-    /// Run only shard K of N, counted from 1; `auto` reads K and N from CI or Kubernetes variables
+    /// Run only shard K of N, counted from 1; `auto` reads K and N from the variables of CI, Kubernetes or Slurm
     #[arg(long, env = "SYNOD_SHARD", value_name = "K/N|auto", value_parser = ShardArgument::read)]
     shard: Option<ShardArgument>,
     /// Defaults for --seeds, --time, --max-fail, --verify-determinism and --shrink
@@ -123,16 +125,16 @@ pub struct SweepArgs {
     keep_runs: usize,
     /// After the sweep, shrink each of the first five failures within this many million simulated
     /// events; 0 disables shrinking [default: 20, or 1 for a slow engine such as one under --exec,
-    /// or 300,000 events with --server]
+    /// or 0.3 with --server]
     #[arg(
         long,
         env = "SYNOD_SHRINK",
         value_name = "MILLIONS",
-        value_parser = units::count::<u64>(..1_000_000),
+        value_parser = units::millions(0),
     )]
     shrink: Option<u64>,
     /// A TOML file of known failures, which do not fail the sweep until they expire. Each
-    /// `[[known]]` entry has `fingerprint`, `reason`, `until` (a date) and optionally `scenarios`,
+    /// `[[known]]` entry has `fingerprint` (one or a list), `reason`, `until` (a date) and optionally `scenarios`,
     /// and `log` or `message`
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
@@ -140,6 +142,12 @@ pub struct SweepArgs {
     /// on another machine. Whoever gets the folder then has the server's binaries
     #[arg(long, env = "SYNOD_BUNDLE", value_parser = clap::builder::BoolishValueParser::new())]
     bundle: bool,
+    #[command(flatten)]
+    baseline: BaselineOption,
+    /// The version of the tested program, for the issues of `triage` [default: the commit of the working directory,
+    /// or the one that CI builds]
+    #[arg(long, env = "SYNOD_TESTED_COMMIT", value_name = "TEXT")]
+    tested_commit: Option<String>,
     #[command(flatten)]
     track: TrackOptions,
     /// Also write the JUnit XML report to this file
@@ -179,7 +187,7 @@ impl ShardArgument {
 
 /// The arguments that a resumed sweep takes from its folder. With `--resume` they are an error on
 /// the command line, and ignored in the environment.
-const FIXED_ON_RESUME: [&str; 17] = [
+const FIXED_ON_RESUME: [&str; 18] = [
     "scenarios",
     "seeds",
     "shard",
@@ -189,6 +197,7 @@ const FIXED_ON_RESUME: [&str; 17] = [
     "known",
     "shrink",
     "bundle",
+    "tested_commit",
     "subject",
     "bug",
     "set",
@@ -270,7 +279,7 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
             let found = Shard::detect(|name| std::env::var(name).ok())?;
             if found.is_none() {
                 warn(
-                    "--shard auto found no CI or Kubernetes shard variables, so all runs are \
+                    "--shard auto found no shard variables of CI, Kubernetes or Slurm, so all runs are \
                      executed",
                 );
             }
@@ -280,6 +289,10 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     let mut info = RunInfo::new(settings, seeds, scenarios.selection());
     info.shard = shard;
     info.bundle = arguments.bundle;
+    let variable = |name: &str| std::env::var(name).ok().filter(|it| !it.is_empty());
+    let detected = || command::installed().and_then(|_| provenance::tested_commit(variable));
+    info.origin.tested_commit = arguments.tested_commit.clone().or_else(detected);
+    info.origin.ci_run = provenance::ci_run(variable);
     info.max_fail = arguments.max_fail.or(profile.max_fail());
     info.time = arguments.time.or(profile.time());
     let subject = find_subject(info.settings.subject.as_deref())?;
@@ -413,7 +426,12 @@ fn check_outputs(
 ) -> Result<Outputs, CommandError> {
     let resumed = arguments.resume.as_ref().map(|it| it.join(RUN_INFO_FILE));
     let inputs = scenarios.input_files().into_iter().chain(resumed);
-    let mut guard = OutputGuard::new(invocation, inputs.chain(arguments.known.clone()));
+    let mut guard = OutputGuard::new(
+        invocation,
+        inputs
+            .chain(arguments.known.clone())
+            .chain(arguments.baseline.input_files()),
+    );
     // The folder's own JUnit file gets the same content.
     let is_extra = |file: &&PathBuf| resolve(file) != resolve(&path.join(JUNIT_FILE));
     let junit = arguments.junit.as_ref().filter(is_extra);
@@ -448,6 +466,7 @@ fn sweep(
             "this sweep has used up its time limit: extend it, such as with --time 10m",
         ));
     }
+    let baseline = arguments.baseline.read(&info)?;
     let outputs = check_outputs(invocation, arguments, &scenarios, &path)?;
     let mut source = scenarios.into_source(&info.settings)?;
     let mut place = arguments.work.executor(source.as_mut())?;
@@ -509,13 +528,14 @@ fn sweep(
     // The trial is no part of the sweep.
     slow_runs::take_cpu_costs(invocation);
     let SweepResult {
-        summary,
+        mut summary,
         broken,
         unwritten,
         repeated_otherwise,
         unrecorded,
     } = coordinator::sweep(&info, conduct, &mut place, &mut folder, &mut audience);
     interrupt::forbid_exit();
+    summary.baseline = baseline.map(|it| it.compare(&summary));
     let costs = slow_runs::take_cpu_costs(invocation);
     let written = unwritten.is_none();
     let mut verdict = SweepVerdict::of(&summary);
@@ -673,6 +693,10 @@ impl ProgressListener for TerminalProgress<'_> {
                 );
             });
         }
+    }
+
+    fn summary_of(&self, report: &JobReport) -> String {
+        crate::failure_summary::stored_summary(report)
     }
 
     fn progress(&mut self, done: u64, failed: u64) {

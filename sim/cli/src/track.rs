@@ -2,7 +2,6 @@
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use clap::Args;
 use synod_adapter::catalog;
@@ -14,6 +13,7 @@ use synod_sweep::result_folder::RunInfo;
 use synod_sweep::track_file::{Comparison, Conditions, TrackFile};
 use synod_sweep::{bounded_read, build};
 
+use crate::provenance::checked_out_commit;
 use crate::run_selector::flags_for;
 use crate::terminal::{CommandError, warn};
 use crate::units;
@@ -85,25 +85,9 @@ fn commit(external: &[&dyn Subject], folder: &Path) -> String {
     let commit = if external.is_empty() {
         (build::info().commit != "unknown").then(|| build::info().commit.to_owned())
     } else {
-        // An untracked package inside an unrelated repository must not use that repository's
-        // commit.
-        git(folder, "ls-files --error-unmatch .").and(git(folder, "rev-parse --short=12 HEAD"))
+        checked_out_commit(folder)
     };
     commit.unwrap_or_else(|| build::identity().to_owned())
-}
-
-/// Runs git in `folder` and returns its output, or `None` if git is missing or fails.
-fn git(folder: &Path, words: &str) -> Option<String> {
-    let mut git = Command::new("git");
-    // Inside a git hook, these variables point to the hook's repository.
-    git.env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE");
-    let done = git
-        .args(words.split(' '))
-        .current_dir(folder)
-        .output()
-        .ok()?;
-    let text = String::from_utf8(done.stdout).ok()?;
-    done.status.success().then(|| text.trim().to_owned())
 }
 
 /// Returns the key under which a sweep is recorded. Only lines with the same key are compared.
@@ -149,6 +133,7 @@ fn record(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::provenance::git;
     use std::collections::BTreeMap;
     use synod_reports::record::Costs;
     use synod_reports::typical_latency::TypicalLatency;

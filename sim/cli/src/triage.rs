@@ -1,23 +1,32 @@
 //! `synod triage`: writes a bug report for each distinct failure of a sweep.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use synod_reports::command;
 use synod_reports::correlation::CorrelationTally;
 use synod_reports::summary::{Failure, ResourceUsage};
-use synod_reports::triage::{Issue, SweepDescription, issue};
+use synod_reports::triage::{
+    FailureEvidence, FiledIssue, Issue, SweepDescription, TrackerAction, update_for,
+};
+use synod_scenario::reproducer_flags;
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::result_folder::{
-    self, SHRUNK_FILE, failure_folder, read_info, stored_fingerprint,
+    self, EVENT_LOG_FILES, FAILURE_SUMMARY_FILE, REPRO_FILE, SHRUNK_FILE, failure_folder,
+    read_info, read_summary, stored_fingerprint,
 };
 use synod_sweep::results::results;
-use synod_sweep::{Invocation, bounded_read, stored_details};
+use synod_sweep::{Invocation, bounded_read, host_files, stored_details};
 
+use crate::baseline::{Baseline, BaselineOption};
 use crate::exit;
 use crate::options::{Format, json_document};
 use crate::run_selector::flags_for;
-use crate::terminal::{CommandError, print, program_of_sweep, shell_quote};
+use crate::terminal::{CommandError, print, print_stderr, program_of_sweep, shell_quote};
+
+/// The last lines of the event log that stand in for the failure summary, which releases up to 0.1.5 did not keep.
+const LAST_EVENTS: usize = 40;
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -26,10 +35,12 @@ Examples:
   synod triage target/synod/latest
   synod triage target/synod/latest --out issues      write one FINGERPRINT.md per failure
   synod triage target/synod/latest --format json     print each report's title, marker and body
+  synod triage today --baseline yesterday            mark each failure as new, ongoing or gone
+  synod triage today --filed issues.json --format jsonl
 
 The same results always give the same text. Each report contains the marker `synod-fingerprint: \
-FINGERPRINT`. To avoid duplicates, search your issue tracker for the marker before you file a \
-report.
+FINGERPRINT`. With --filed, each report has an `action` that avoids duplicates: `create`, `reopen` or \
+`none`.
 
 Exit status: 0 whether or not the sweep had failures.")]
 pub struct TriageArgs {
@@ -39,6 +50,11 @@ pub struct TriageArgs {
     /// Write each report to a Markdown file in this folder, with its title on the first line
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    baseline: BaselineOption,
+    /// The issues in your tracker, as `gh issue list --state all --json number,state,body` or GitLab's API lists them
+    #[arg(long, env = "SYNOD_FILED", value_name = "FILE")]
+    filed: Option<PathBuf>,
     /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
@@ -46,17 +62,33 @@ pub struct TriageArgs {
 
 /// Runs `synod triage` and returns the exit status.
 pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8, CommandError> {
-    let issues = issues(&arguments.folder)?;
-    let mut guard = OutputGuard::new(invocation, result_folder::files(&arguments.folder));
+    let baseline = arguments.baseline.read(&read_info(&arguments.folder)?)?;
+    let mut issues = issues(&arguments.folder, baseline)?;
+    if let Some(file) = &arguments.filed {
+        let mut filed = read_filed(file)?;
+        for issue in &mut issues {
+            issue.update = Some(update_for(issue, &mut filed));
+        }
+    }
+    let inputs = result_folder::files(&arguments.folder).chain(arguments.baseline.input_files());
+    let mut guard = OutputGuard::new(invocation, inputs.chain(arguments.filed.clone()));
     if let Some(out) = &arguments.out {
-        let folder = guard.folder("--out", out, issues.iter().map(file_name))?;
-        write(&folder, &issues).map_err(CommandError::unwritten(out))?;
+        let present = Vec::from_iter(issues.iter().filter(|it| it.runs > 0).cloned());
+        let folder = guard.folder("--out", out, present.iter().map(file_name))?;
+        write(&folder, &present).map_err(CommandError::unwritten(out))?;
     }
     match arguments.format {
         Format::Human if issues.is_empty() => print("nothing failed\n"),
         Format::Human => {
             for issue in &issues {
                 print(&issue.to_markdown());
+                match issue.update.as_ref().map(|it| (it.action, it.number)) {
+                    Some((TrackerAction::Reopen, Some(number))) => {
+                        print_stderr(&format!("Reopen issue {number}."))
+                    }
+                    Some((_, Some(number))) => print_stderr(&format!("Filed as issue {number}.")),
+                    _ => {}
+                }
             }
         }
         Format::Json => print(&json_document(&issues, Format::Json)),
@@ -77,56 +109,106 @@ fn write(folder: &OutputFolder, issues: &[Issue]) -> std::io::Result<()> {
     issues.try_for_each(|issue| folder.write(&file_name(issue), issue.to_markdown()))
 }
 
-pub(crate) fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
+fn read_filed(file: &Path) -> Result<Vec<FiledIssue>, CommandError> {
+    let refuse = |error: &dyn std::fmt::Display| {
+        CommandError::usage(format!("--filed {}: {error}", file.display()))
+    };
+    let text = bounded_read::document(file).map_err(|error| refuse(&error))?;
+    let expected = "expected a JSON array of issues, each with `number`, `state` and `body`";
+    serde_json::from_str(&text).map_err(|error| refuse(&format!("{error}; {expected}")))
+}
+
+/// Returns the failure summary in the folder of a `failure`, or else the end of its event log.
+fn events_in(failure: &Path) -> Option<String> {
+    bounded_read::document(&failure.join(FAILURE_SUMMARY_FILE))
+        .ok()
+        .or_else(|| {
+            let log = bounded_read::document(&failure.join(EVENT_LOG_FILES[0])).ok()?;
+            let lines = Vec::from_iter(log.lines());
+            Some(lines[lines.len().saturating_sub(LAST_EVENTS)..].join("\n"))
+        })
+}
+
+/// Drafts the issues of the sweep in `folder`. Without a `baseline`, the sweep's own comparison applies.
+pub(crate) fn issues(
+    folder: &Path,
+    baseline: Option<Baseline>,
+) -> Result<Vec<Issue>, CommandError> {
     let info = read_info(folder)?;
-    let (mut tally, mut precedes) = (info.tally(), CorrelationTally::default());
+    let (mut tally, mut correlations) = (info.tally(), CorrelationTally::default());
+    let mut formers = BTreeMap::<String, BTreeSet<String>>::new();
     for line in results(folder, &info)? {
         let (_, line) = line?;
         tally.add(&line);
-        precedes.add(&line.record);
+        correlations.add(&line.record);
+        if let Some(former) = &line.record.identity.former_fingerprint {
+            formers
+                .entry(line.record.fingerprint().to_owned())
+                .or_default()
+                .insert(former.clone());
+        }
     }
-    let preceded = precedes.correlations();
-    let summary = tally.finish(&info.demands, ResourceUsage::default(), false);
-    let build = format!(
-        "synod {}, commit {}, sources {}",
-        info.version, info.commit, info.build
-    );
-    let sweep = SweepDescription {
-        title: &info.title(),
-        runs: summary.runs,
-        build: &build,
-        options: &flags_for(&info.settings),
+    let correlations = correlations.correlations();
+    let mut summary = tally.finish(&info.demands, ResourceUsage::default(), false);
+    summary.baseline = match baseline {
+        Some(baseline) => Some(baseline.compare(&summary)),
+        None => read_summary(folder)
+            .ok()
+            .flatten()
+            .and_then(|it| it.baseline),
     };
     let program = program_of_sweep(folder);
-    let program = program
-        .as_deref()
-        .or(command::installed())
-        .unwrap_or(command::BUILT_IN);
-    let failures = summary.failures.iter();
-    let found = failures.filter(|failure| !info.is_known(failure));
-    Ok(found
-        .map(|failure| {
-            let name = &failure.fingerprint;
-            let fingerprint = stored_fingerprint(folder, failure);
-            let shrunk = failure_folder(folder, &fingerprint).join(SHRUNK_FILE);
-            let shrunk = bounded_read::document(&shrunk).ok();
-            let preceded = preceded.iter().find(|entry| entry.fingerprint == *name);
-            let failure = Failure {
-                fingerprint,
-                scenario: shell_quote(&info.settings.argument_for(&failure.scenario)),
-                ..failure.clone()
-            };
-            let details = stored_details(folder, &failure);
-            let flags = shrunk.as_deref().map(synod_scenario::reproducer_flags);
-            issue(
-                program,
-                &failure,
-                &details,
-                preceded,
-                shrunk.as_deref().zip(flags.as_deref()),
-                &sweep,
-            )
-        })
+    let sweep = SweepDescription {
+        program: program
+            .as_deref()
+            .or(command::installed())
+            .unwrap_or(command::BUILT_IN),
+        title: &info.title(),
+        runs: summary.runs,
+        build: &format!(
+            "synod {}, commit {}, sources {}",
+            info.version, info.commit, info.build
+        ),
+        options: &flags_for(&info.settings),
+        tested_commit: info.origin.tested_commit.as_deref(),
+        ci_run: info.origin.ci_run.as_deref(),
+    };
+    let draft = |found: &Failure| {
+        let failure = Failure {
+            fingerprint: stored_fingerprint(folder, found),
+            scenario: shell_quote(&info.settings.argument_for(&found.scenario)),
+            ..found.clone()
+        };
+        let own = failure_folder(folder, &failure.fingerprint);
+        let with_flags = |name| {
+            let text = bounded_read::document(&own.join(name)).ok()?;
+            Some((text.clone(), reproducer_flags(&text)))
+        };
+        let formers = formers.get(&found.fingerprint).into_iter().flatten();
+        let evidence = FailureEvidence {
+            details: stored_details(folder, &failure),
+            summary: events_in(&own),
+            correlations: correlations
+                .iter()
+                .find(|it| it.fingerprint == found.fingerprint),
+            shrunk: with_flags(SHRUNK_FILE),
+            bundle_flags: host_files::find_bundle(&own)
+                .and_then(|_| Some(with_flags(REPRO_FILE)?.1)),
+            former_fingerprints: formers
+                .filter(|it| **it != failure.fingerprint)
+                .cloned()
+                .collect(),
+            status: summary.status_of(found),
+        };
+        Issue::of(&failure, &evidence, &sweep)
+    };
+    let present = summary
+        .failures
+        .iter()
+        .filter(|it| !info.is_known(it))
+        .map(draft);
+    Ok(present
+        .chain(summary.absent_failures().iter().map(Issue::of_absent))
         .collect())
 }
 
@@ -150,7 +232,7 @@ mod tests {
         };
         let kept = temp.path().join("failures").join(&failure.fingerprint);
         fs::write(kept.join(SHRUNK_FILE), "# small").expect("the file is writable");
-        let found = issues(temp.path()).expect("the folder has sweep results");
+        let found = issues(temp.path(), None).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(found[0].body.contains("# small"), "{}", found[0].body);
         assert!(found[0].body.contains("4 independent seeds in 1 scenario"));
@@ -159,10 +241,10 @@ mod tests {
         let file = out.join(format!("{}.md", failure.fingerprint));
         let text = fs::read_to_string(file).expect("the file is readable");
         assert!(
-            text.starts_with("# agreement: slot 0: two values\n"),
+            text.starts_with("# slot 0: two values (agreement)\n"),
             "{text}"
         );
-        assert!(issues(&out).is_err_and(|error| error.message.contains("run.json")));
+        assert!(issues(&out, None).is_err_and(|error| error.message.contains("run.json")));
     }
 
     #[test]
@@ -182,7 +264,7 @@ mod tests {
             ..line
         });
         sweep_into(temp.path(), &info, Behaviour::Pass, without.collect());
-        let found = issues(temp.path()).expect("the folder has sweep results");
+        let found = issues(temp.path(), None).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(
             found[0].body.contains("in 40 runs of 40"),

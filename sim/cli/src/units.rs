@@ -62,6 +62,20 @@ where
     }
 }
 
+/// Returns the parser for a number of millions, such as `20` or `0.05`. Its value counts ones, from `least` on.
+pub(super) fn millions(least: u64) -> impl TypedValueParser<Value = u64> {
+    move |text: &str| {
+        let ones = text
+            .replace('_', "")
+            .parse::<f64>()
+            .map(|it| (it * 1e6 - 1e-3).ceil());
+        let ones = ones.ok().filter(|it| (least as f64..1e12).contains(it));
+        let lower = if least == 0 { "at least 0" } else { "above 0" };
+        ones.map(|it| it as u64)
+            .ok_or_else(|| format!("expected a number of millions that is {lower} and below 1000000, such as 20 or 0.05"))
+    }
+}
+
 /// The limit on workers per core. More would only compete for CPU time and memory.
 const WORKERS_PER_CORE_MAX: usize = 8;
 

@@ -56,6 +56,11 @@ pub trait ProgressListener {
 
     /// Called whenever a run finishes, with the numbers of finished and of failed runs.
     fn progress(&mut self, done: u64, failed: u64);
+
+    /// Returns the failure summary of a recorded run, which its folder then keeps.
+    fn summary_of(&self, _report: &JobReport) -> String {
+        String::new()
+    }
 }
 
 /// The result of a sweep.
@@ -271,7 +276,12 @@ impl ResultRecorder<'_> {
 
     /// Saves the artifacts of a re-run.
     fn save_rerun(&mut self, repeats: &mut FailureReruns<'_>, report: &JobReport) {
-        let saved = repeats.save_run(&self.tally, self.folder, report);
+        let saved = repeats.save_run(
+            &self.tally,
+            self.folder,
+            report,
+            &self.listener.summary_of(report),
+        );
         if let Err(error) = saved.and_then(|()| self.folder.save_host_files(self.info, true)) {
             self.error
                 .get_or_insert_with(|| format!("{}: {error}", self.folder.path().display()));

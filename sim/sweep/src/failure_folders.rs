@@ -5,8 +5,8 @@ use std::path::Path;
 
 use crate::outputs::OutputFolder;
 use crate::result_folder::{
-    EVENT_LOG_FILES, HISTORY_FILE, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE, SHRUNK_REPORT_FILE,
-    failure_folder, read_field,
+    EVENT_LOG_FILES, FAILURE_SUMMARY_FILE, HISTORY_FILE, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE,
+    SHRUNK_REPORT_FILE, failure_folder, read_field,
 };
 use synod_reports::FailureDetails;
 use synod_reports::summary::Failure;
@@ -15,10 +15,11 @@ use synod_reports::summary::Failure;
 pub(crate) const PARENT: &str = "failures";
 
 /// The files that a sweep may write for a failure.
-pub(crate) const FILES: [&str; 10] = [
+pub(crate) const FILES: [&str; 11] = [
     crate::host_files::MANIFEST_FILE,
     REPRO_FILE,
     DETAILS_FILE,
+    FAILURE_SUMMARY_FILE,
     HISTORY_FILE,
     HTML_REPORT_FILE,
     EVENT_LOG_FILES[0],

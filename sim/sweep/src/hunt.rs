@@ -381,8 +381,7 @@ mod tests {
             scenarios: vec!["smoke/mix-0".to_owned()],
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
-            runs: 0,
-            pattern: None,
+            ..KnownFailure::default()
         }];
         let halt = AtomicBool::new(false);
         let counted = |behaviour| {

@@ -65,6 +65,7 @@ pub mod bench;
 pub mod bounded_read;
 pub mod build;
 pub mod coordinator;
+mod engine_checks;
 mod entry_counts;
 pub mod evaluation;
 pub mod explain;

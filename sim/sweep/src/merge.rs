@@ -153,6 +153,11 @@ impl ShardSet {
         (!names.is_empty()).then(|| format!("shards are missing: {names}"))
     }
 
+    /// Returns the description of the whole sweep.
+    pub const fn info(&self) -> &RunInfo {
+        &self.whole
+    }
+
     /// Returns the sweep's title, with a note about missing shards.
     pub fn title(&self) -> String {
         let missing = self.missing_message().map(|it| format!(" ({it})"));

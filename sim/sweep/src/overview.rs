@@ -1,17 +1,11 @@
 //! Writes `index.html`, the page that describes a whole sweep.
 
 use crate::folder_error::FolderError;
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::internal::feed::Feed;
-use synod_adapter::process::{FactLevel, Subject};
-use synod_check::checkers::filter::{CONTRACT, FENCING_AUDIT, MUTUAL_EXCLUSION, STATE_MACHINE};
-use synod_check::checkers::suite::Suite;
-use synod_core::run::{checks, is_check_enabled};
+use synod_reports::command::replay_beside_page;
 use synod_reports::junit::ReplayCommand;
-use synod_reports::overview::{Availability, FailureFiles, Overview, RunSeries};
+use synod_reports::overview::{FailureFiles, Overview, RunSeries};
 use synod_reports::summary::Failure;
 
 use crate::outputs::OutputFolder;
@@ -59,7 +53,7 @@ pub fn write_page(
     ) {
         overview.files.entry(fingerprint).or_default().same_cause_as = Some(first);
     }
-    overview.checks = availability(info);
+    overview.checks = info.checks().availability;
     let name = overview_name(path);
     let written = folder.write(name, overview.html());
     written.map_err(|error| FolderError::Io(path.join(name), error))
@@ -82,15 +76,14 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
     files.needs =
         table.and_then(|table| Some(table.get("why")?.as_str()?.lines().next()?.to_owned()));
     let smallest = relative(SHRUNK_FILE).or_else(|| relative(REPRO_FILE));
-    let run = smallest.map_or_else(
-        || again.run(failure),
+    files.replay = smallest.map_or_else(
+        || format!("{} replay {}", again.program, again.run(failure)),
         |file| {
             let text = bounded_read::document(&path.join(&file)).unwrap_or_default();
             let flags = synod_scenario::reproducer_flags(&text);
-            format!("{}/{file}{flags}", again.folder)
+            replay_beside_page(&again.program, &file, &flags)
         },
     );
-    files.replay = format!("{} replay {run}", again.program);
     let links = [
         ("Report of the shrunk run", SHRUNK_REPORT_FILE),
         ("Report of the first run", HTML_REPORT_FILE),
@@ -101,60 +94,4 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
         .filter_map(|(label, name)| Some((label, relative(name)?)))
         .collect();
     files
-}
-
-/// Returns every check, and whether the sweep's options and engine let it run. The summary lists the checks
-/// that the engine's adapter could enable.
-fn availability(info: &RunInfo) -> BTreeMap<String, Availability> {
-    let settings = &info.settings;
-    let subject = catalog::find(settings.subject.as_deref().unwrap_or(default_subject()));
-    let is_instrumented = subject.is_some_and(|it| it.tells_facts() == FactLevel::All);
-    let scope = settings.checks.unwrap_or_default();
-    let of = |check| match check {
-        CONTRACT if !is_instrumented => Availability::Unavailable("only for the built-in engine"),
-        _ if subject.is_some_and(|it| Suite::lacks_instrumentation(it, check)) => {
-            Availability::Unavailable("needs an instrumented adapter in Rust")
-        }
-        _ if subject.is_some_and(|it| Suite::lacks_log_events(it, check)) => {
-            Availability::Unavailable("only for engines with log events")
-        }
-        _ if !settings.only.is_enabled(check) => {
-            Availability::Unavailable("turned off by `--only`")
-        }
-        _ if !is_check_enabled(check, scope, &settings.only) => {
-            Availability::Unavailable("turned off by `--checks client`")
-        }
-        CONTRACT => Availability::Uncounted,
-        _ => subject
-            .and_then(|it| missing_feature(it, check))
-            .map_or(Availability::Counted, Availability::Unavailable),
-    };
-    checks()
-        .map(|check| (check.to_owned(), of(check)))
-        .collect()
-}
-
-/// Says what `subject` lacks, if no scenario can give `check` any input.
-fn missing_feature(subject: &dyn Subject, check: &str) -> Option<&'static str> {
-    let platform = subject.declared_platform();
-    let mut feeds = platform.feeds.iter();
-    let (applies, reason) = match check {
-        "stream" => (feeds.any(|it| it != Feed::Queue), "needs a watch or a log"),
-        "queue" => (feeds.any(|it| it == Feed::Queue), "needs a queue"),
-        MUTUAL_EXCLUSION => (platform.has_locks, "needs a lock"),
-        "disk-budget" => (
-            platform.disk_budget.is_some(),
-            "needs an engine with a disk budget",
-        ),
-        STATE_MACHINE | "log-replay" => {
-            (subject.workload().is_some(), "needs a workload of your own")
-        }
-        FENCING_AUDIT | "file-leak" | "log-order" | "read-position" | "read-prefix"
-        | "session-order" => (
-            !platform.is_unmodifiable,
-            "needs an adapter inside the engine",
-        ),
-        _ => return None,
-    };
-    (!applies).then_some(reason)
 }

@@ -129,6 +129,7 @@ impl<'a> FailureReruns<'a> {
         tally: &Tally,
         folder: &ResultFolder,
         report: &JobReport,
+        summary: &str,
     ) -> std::io::Result<()> {
         let number =
             usize::try_from(report.number - FIRST_JOB_NUMBER).expect("a re-run number is an index");
@@ -180,7 +181,7 @@ impl<'a> FailureReruns<'a> {
         if comparable && differs {
             self.otherwise.push(failure.clone());
         }
-        folder.save_run(&failure.fingerprint, report)?;
+        folder.save_run(&failure.fingerprint, report, summary)?;
         if report.repro.is_some() {
             let path = repro_path(&failure.fingerprint);
             self.repros.insert(failure.fingerprint.clone(), path);
@@ -220,18 +221,18 @@ mod tests {
         );
         let mut report = JobReport::new(FIRST_JOB_NUMBER, died);
         repeats
-            .save_run(&tally, &folder, &report)
+            .save_run(&tally, &folder, &report, "")
             .expect("the write succeeds");
         assert!(repeats.repros.is_empty() && repeats.request_unfinished(&tally));
         assert_eq!(asked(), Artifacts::Reproducer);
         repeats
-            .save_run(&tally, &folder, &report)
+            .save_run(&tally, &folder, &report, "")
             .expect("the write succeeds");
         assert!(repeats.warnings.is_empty() && repeats.request_unfinished(&tally));
         assert_eq!(asked(), Artifacts::Plan("agreement".to_owned()));
         report.repro = Some("format = 1\n".to_owned());
         repeats
-            .save_run(&tally, &folder, &report)
+            .save_run(&tally, &folder, &report, "")
             .expect("the write succeeds");
         let repro = repeats
             .repros

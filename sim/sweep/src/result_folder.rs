@@ -12,11 +12,9 @@ use std::time::{Duration, SystemTime};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use synod_adapter::catalog::{self, default_subject};
-use synod_check::checkers::suite::Suite;
 use synod_check::trace::event_log::{LogDepth, text_of};
-use synod_core::run::is_check_enabled;
 use synod_reports::aliases::CHECKS;
+use synod_reports::command;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{FORMAT, Failure, ResourceUsage, ScenarioRequirements, Summary};
@@ -24,6 +22,7 @@ use synod_reports::table::count;
 use synod_reports::tally::Tally;
 use synod_reports::verdict::{Reason, SweepVerdict};
 
+use crate::engine_checks::EngineChecks;
 use crate::folder_error::{FolderError, FormatError};
 use crate::host_files::{self, HostFileRecorder};
 use crate::job::JobReport;
@@ -70,6 +69,9 @@ pub struct RunInfo {
     /// The kinds of fault in each class that the server file tolerates.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tolerated: BTreeMap<String, Vec<String>>,
+    /// The checks that apply to the engine, unless that is built in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checks: Option<EngineChecks>,
     /// Each scenario's requirements on the aggregate of its runs.
     pub demands: BTreeMap<String, ScenarioRequirements>,
     /// The budget in simulator events for shrinking each of the first failures.
@@ -108,6 +110,7 @@ impl RunInfo {
             time: None,
             inapplicable: selection.inapplicable,
             tolerated: tolerated_by(&settings),
+            checks: command::installed().map(|_| EngineChecks::of(&settings)),
             origin: SweepOrigin::of_this_process(&settings),
             warnings: Vec::new(),
             settings,
@@ -133,24 +136,15 @@ impl RunInfo {
     /// Returns the summary of the runs in `tally`.
     pub fn summary(&self, tally: &Tally, cost: ResourceUsage, interrupted: bool) -> Summary {
         let mut summary = tally.finish(&self.demands, cost, interrupted);
-        summary.unavailable_checks = self.unavailable_checks();
+        summary.unavailable_checks = self.checks().missing_inputs;
         summary
     }
 
-    /// Returns the enabled checks that cannot run on the system under test, each with the
-    /// instrumentation that it lacks.
-    fn unavailable_checks(&self) -> BTreeMap<String, String> {
-        let settings = &self.settings;
-        let name = settings.subject.as_deref().unwrap_or(default_subject());
-        let checks = settings.checks.unwrap_or_default();
-        let is_enabled =
-            |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
-        catalog::find(name)
-            .into_iter()
-            .flat_map(Suite::unsupported_checks)
-            .filter(is_enabled)
-            .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
-            .collect()
+    /// Returns the checks that apply to the sweep's engine.
+    pub(crate) fn checks(&self) -> EngineChecks {
+        self.checks
+            .clone()
+            .unwrap_or_else(|| EngineChecks::of(&self.settings))
     }
 
     /// Returns a description of the sweep for the user, such as `the default suite, seeds 0..2000`.
@@ -239,6 +233,9 @@ pub const REPRO_FILE: &str = "repro.toml";
 
 /// The file name of a failure's shrunk reproducer.
 pub const SHRUNK_FILE: &str = "shrunk.toml";
+
+/// The file name of the failure summary, as `replay` prints it.
+pub const FAILURE_SUMMARY_FILE: &str = "failure.txt";
 
 /// The file name of a failure's client history.
 pub const HISTORY_FILE: &str = "history.jsonl";
@@ -441,11 +438,16 @@ impl ResultFolder {
         Ok(())
     }
 
-    /// Writes the artifacts of a failing run.
+    /// Writes the artifacts of a failing run, and its failure `summary`.
     ///
     /// # Errors
     /// Fails if a file cannot be written.
-    pub(crate) fn save_run(&self, fingerprint: &str, report: &JobReport) -> io::Result<()> {
+    pub(crate) fn save_run(
+        &self,
+        fingerprint: &str,
+        report: &JobReport,
+        summary: &str,
+    ) -> io::Result<()> {
         let place = self.failure_folder(fingerprint);
         if let Some(repro) = &report.repro {
             place.write(REPRO_FILE, repro)?;
@@ -456,6 +458,9 @@ impl ResultFolder {
         {
             let json = serde_json::to_string_pretty(&failure.details)?;
             place.write(DETAILS_FILE, json + "\n")?;
+        }
+        if !summary.is_empty() {
+            place.write(FAILURE_SUMMARY_FILE, summary)?;
         }
         if let Some(history) = &report.history {
             place.write(HISTORY_FILE, history)?;

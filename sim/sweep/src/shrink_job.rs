@@ -27,7 +27,7 @@ pub struct ShrinkResult {
 }
 
 /// Returns the number of events for shrinking or explaining a run of `subject`. The user's `asked`
-/// budget and the command's `usual` one are in millions. A slow engine gets at most one million, and a
+/// budget is in events, and the command's `usual` one in millions. A slow engine gets at most one million, and a
 /// server 300,000, unless the user asks for more, because the usual budget would take it hours.
 pub fn event_budget(asked: Option<u64>, usual: u64, subject: &dyn Subject) -> u64 {
     let limit = if subject.declared_platform().is_boot_costly {
@@ -37,7 +37,7 @@ pub fn event_budget(asked: Option<u64>, usual: u64, subject: &dyn Subject) -> u6
     } else {
         u64::MAX
     };
-    asked.map_or((usual * 1_000_000).min(limit), |asked| asked * 1_000_000)
+    asked.unwrap_or((usual * 1_000_000).min(limit))
 }
 
 /// Creates the [`TrialRunner`] for a run that fails with `goal`. `budget` is in events.

@@ -23,6 +23,12 @@ pub struct SweepOrigin {
     /// See [`local_suite`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suite: Option<String>,
+    /// The commit of the program under test, unless that is built in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tested_commit: Option<String>,
+    /// The URL of the CI run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ci_run: Option<String>,
 }
 
 impl SweepOrigin {
@@ -31,6 +37,7 @@ impl SweepOrigin {
             program: command::installed().map(str::to_owned),
             engine: command::installed().map(|_| default_subject().to_owned()),
             suite: local_suite(settings),
+            ..Self::default()
         }
     }
 }

@@ -7,7 +7,8 @@ use std::rc::Rc;
 use nix::sys::signal::Signal;
 
 use super::Kernel;
-use super::memory::{Address, Memory, PAGE};
+use super::arguments::Address;
+use super::memory::{Memory, PAGE};
 use super::platform::{Region, Registers};
 use super::signals::SignalInfo;
 use super::tasks::{ProcessId, ThreadId};

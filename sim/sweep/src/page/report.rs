@@ -1,7 +1,7 @@
 //! Renders the HTML report of a job.
 
 use synod_check::trace::event_record::TypedTrace;
-use synod_reports::command::replay_beside_report;
+use synod_reports::command::{BUILT_IN, installed, replay_beside_page};
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
 use synod_reports::record::Verdict;
@@ -26,7 +26,11 @@ pub(crate) fn failure_html(report: &JobReport, file: &str) -> Option<String> {
     let shrunk = report.shrunk.iter().flatten().map(|it| &it.file).next();
     let flags = shrunk.or(report.repro.as_ref());
     let flags = flags.map_or(String::new(), |text| reproducer_flags(text));
-    page.reproduce = Some(replay_beside_report(file, &flags));
+    page.reproduce = Some(replay_beside_page(
+        installed().unwrap_or(BUILT_IN),
+        file,
+        &flags,
+    ));
     if !page.failed {
         page.message = Some(format!(
             "this run failed in the sweep, but the repetition on this page had the verdict `{}`",

@@ -55,11 +55,11 @@ fn tracking_key_keeps_its_released_wording() {
 fn checks_that_lack_instrumentation_are_listed() {
     let mut info = info(&["a"], 0..9);
     assert!(
-        info.unavailable_checks().is_empty(),
+        info.checks().missing_inputs.is_empty(),
         "the engine is fully instrumented"
     );
     info.settings.subject = Some("abd".to_owned());
-    let unavailable_checks = info.unavailable_checks();
+    let unavailable_checks = info.checks().missing_inputs;
     let lacks = |check| unavailable_checks.get(check).map(String::as_str);
     assert_eq!(
         ["agreement", "ghost", "durability", "answers"].map(lacks),
@@ -67,7 +67,7 @@ fn checks_that_lack_instrumentation_are_listed() {
     );
     info.settings.checks = Some(CheckScope::Client);
     assert!(
-        info.unavailable_checks().is_empty(),
+        info.checks().missing_inputs.is_empty(),
         "white-box checks are disabled"
     );
 }

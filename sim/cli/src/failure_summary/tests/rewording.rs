@@ -214,7 +214,7 @@ fn a_result_folder_groups_and_names_its_failures() {
     let here = &mut Executor::Here(&mut source);
     let summary = coordinator::sweep(&info, options, here, folder, &mut NullListener).summary;
     assert_eq!(duplicates(path, summary.failures.iter()).len(), 1);
-    let title = &crate::triage::issues(path).unwrap()[1].title;
+    let title = &crate::triage::issues(path, None).unwrap()[1].title;
     assert_eq!(*title, format!("progress: {EXIT}"));
     let series = RunSeries::default();
     let overview = Overview::new(&summary, &series, "");
