@@ -101,7 +101,9 @@ impl Violation {
             })
         };
         let client_of = |operation: &RecordedOperation| {
-            let invocation = position_of(operation, operation.call);
+            // A second reply to a read has no invocation of its own.
+            let invocation = position_of(operation, operation.call)
+                .or_else(|| position_of(operation, operation.ret));
             let client = invocation.and_then(|position| log[position].about.nodes.first());
             client.cloned().unwrap_or_default()
         };

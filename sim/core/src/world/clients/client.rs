@@ -87,6 +87,15 @@ pub(crate) struct Finished {
     pub outcome: Outcome,
     /// Whether the request made an attempt. It cannot while its client has no session.
     pub is_sent: bool,
+    /// The timeout that had passed at its end, if any.
+    pub timeout: Option<PassedTimeout>,
+}
+
+/// The timeouts that can end a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PassedTimeout {
+    Request,
+    Attempt,
 }
 
 /// An open request.

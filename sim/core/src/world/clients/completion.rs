@@ -4,7 +4,7 @@ use synod_check::trace::event::{Event, Outcome};
 use synod_linearizability::history::operation::Action;
 
 use super::Clients;
-use super::client::{Finished, Purpose, Request, SessionState};
+use super::client::{Finished, PassedTimeout, Purpose, Request, SessionState};
 use super::generator::draw_think_time;
 use crate::world::context::Context;
 use crate::world::counters::Milestone;
@@ -100,6 +100,10 @@ impl Clients {
                 call: request.call,
                 outcome,
                 is_sent: request.attempts > 0,
+                timeout: match ctx.now {
+                    now if now >= request.give_up_at => Some(PassedTimeout::Request),
+                    now => (now >= request.next_try).then_some(PassedTimeout::Attempt),
+                },
             });
         } else if !self.workload.open && request.burst.is_none() {
             let think = draw_think_time(ctx, &self.workload, client);

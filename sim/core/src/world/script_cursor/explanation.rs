@@ -9,7 +9,7 @@ use synod_scenario::plan::{Expectation, ExpectedLag, ExpectedOutcome, Plan};
 use super::Running;
 use super::leadership::claims_leadership;
 use crate::world::audit_state::outage::format_nodes;
-use crate::world::clients::client::Finished;
+use crate::world::clients::client::{Finished, PassedTimeout};
 use crate::world::cluster::DynCluster;
 use crate::world::expectation_text::describe_permitted;
 use crate::world::machine::State;
@@ -28,10 +28,17 @@ pub(super) fn of_outcome(
         ),
         Outcome::Ok { .. } => String::new(),
         Outcome::Fail => ", but it certainly had no effect".to_owned(),
-        Outcome::Unknown => format!(
-            ", but the client, which waits {}, got no result",
-            plan.workload.patience
-        ),
+        Outcome::Unknown => match finished.timeout {
+            Some(PassedTimeout::Request) => format!(
+                ", but the client, which waits {}, got no result",
+                plan.workload.patience
+            ),
+            Some(PassedTimeout::Attempt) => format!(
+                ", but the write got no result within the `attempt-timeout` of {}, and the client cannot repeat it",
+                plan.workload.attempt_timeout
+            ),
+            None => ", but the reply left its outcome open".to_owned(),
+        },
     };
     format!("expected {}{why}", describe_permitted(permitted))
 }
