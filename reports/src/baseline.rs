@@ -2,11 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::interval::{SIGNIFICANCE, fisher};
 use crate::summary::{Failure, Summary};
 use crate::table::{count, grouped};
-
-/// A failure is gone if an unchanged rate would leave all its runs in the baseline with at most this probability.
-const CHANCE_MAX: f64 = 0.05;
 
 /// The relation of a failure to the baseline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -103,11 +101,7 @@ impl AbsentFailure {
             let now = summary.scenarios.get(scenario);
             let now = now.filter(|it| !is_counted || it.checks.contains_key(&failure.check));
             let clean = now.map_or(0, |it| it.runs.saturating_sub(it.failures.values().sum()));
-            // Fisher's exact test: the probability that each failing run is one of the baseline's.
-            let (before, all) = (earlier.runs as f64, (earlier.runs + clean) as f64);
-            chance *= (0..failed)
-                .map(|done| (before - done as f64) / (all - done as f64))
-                .product::<f64>();
+            chance *= fisher((failed, earlier.runs), (0, clean));
             (baseline_runs, runs) = (baseline_runs + earlier.runs, runs + clean);
         }
         Self {
@@ -115,7 +109,7 @@ impl AbsentFailure {
                 repro: None,
                 ..failure.clone()
             },
-            status: if chance <= CHANCE_MAX {
+            status: if chance <= SIGNIFICANCE {
                 FailureStatus::Gone
             } else {
                 FailureStatus::NotSeen

@@ -21,6 +21,21 @@ pub(crate) fn upper95(hits: u64, runs: u64) -> f64 {
     upper(hits, runs, 0.05)
 }
 
+/// The largest result of [`fisher`] that counts as evidence of a difference.
+pub const SIGNIFICANCE: f64 = 0.05;
+
+/// Returns the probability that the first sample has at least its hits, if both have one rate: Fisher's one-sided
+/// exact test. A sample is a number of hits and a number of runs.
+pub fn fisher((hits, runs): (u64, u64), (other_hits, other_runs): (u64, u64)) -> f64 {
+    let ln_factorial = |n: u64| ln_gamma(float(n + 1));
+    let ln_choose = |n: u64, k: u64| ln_factorial(n) - ln_factorial(k) - ln_factorial(n - k);
+    let all = hits + other_hits;
+    let share = |own| {
+        ln_choose(runs, own) + ln_choose(other_runs, all - own) - ln_choose(runs + other_runs, all)
+    };
+    (hits..=all.min(runs)).map(|own| share(own).exp()).sum()
+}
+
 /// Returns the number of runs that contain a hit with probability 1/2: `ln 2 / -ln(1 - rate)`, and
 /// at least 1. Returns `None` if there are no hits.
 pub(crate) fn median_runs(hits: u64, runs: u64) -> Option<f64> {
@@ -160,6 +175,13 @@ mod tests {
                 "{hits}/{runs}: {found_low} {found_high}"
             );
         }
+    }
+
+    #[test]
+    fn fishers_test_gives_the_odds_of_the_tea_tasting() {
+        close(fisher((4, 4), (0, 4)), 1.0 / 70.0);
+        close(fisher((3, 4), (1, 4)), 17.0 / 70.0);
+        close(fisher((2, 4), (0, 0)), 1.0);
     }
 
     #[test]

@@ -168,7 +168,7 @@ fn explain(
     let blame = blame(&spec, &record);
     on_stage("removing faults and steps", case.spent.runs);
     let baseline = failure_rate(&mut case, &plan);
-    let causes = test_entries(&mut case, &plan, &record);
+    let causes = test_entries(&mut case, &plan, &record, baseline);
     on_stage("re-running from checkpoints", case.spent.runs);
     // Each re-run audits different moments, so its verdict says nothing about a checkpoint.
     let checkpoints = if is_audit_failure(&record) {

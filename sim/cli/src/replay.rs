@@ -663,7 +663,11 @@ fn header(
 
 /// Returns whether `target` is a file that the shrinker wrote, judging by its name or its labels.
 fn is_shrunk(target: &str) -> bool {
-    let has_labels = |text: String| text.contains("  # needed") || text.contains("  # free");
+    let has_labels = |text: String| {
+        ["  # needed", "  # this run", "  # free"]
+            .iter()
+            .any(|it| text.contains(it))
+    };
     Path::new(target).ends_with(SHRUNK_FILE)
         || std::fs::read_to_string(target).is_ok_and(has_labels)
 }

@@ -35,7 +35,7 @@ Examples:
 
 Removes everything from the plan that the failure does not need: the time after the failure, faults, \
 clients, operations, replicas, non-default settings and background network faults. Each remaining \
-line is then tested, and a comment says whether it is needed. The same plan and budget give the same \
+line is then tested, and a comment says whether the run depends on it. The same plan and budget give the same \
 file for any number of threads. --time and Ctrl-C stop the search and keep the best result so far.
 
 Exit status: 0 if a reproducer was written, 4 if the given run does not fail.")]

@@ -5,7 +5,7 @@
 //! - `repro_file` writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
 //! - [`edits`] derives smaller plans, and `amounts` derives rounder numbers.
-//! - `large_cuts` comes first, and removes whole kinds of fault and whole periods.
+//! - `suspects` comes first, and keeps the faults to which the failure points. `large_cuts` removes whole kinds of fault and whole periods.
 //! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
 //! - `decisions` replaces background faults by the few random decisions that matter.
 //! - `labels` marks each remaining line as needed or not.
@@ -24,6 +24,7 @@ pub(crate) mod repro_file;
 mod reseed;
 pub mod search;
 pub(crate) mod search_threads;
+mod suspects;
 #[cfg(test)]
 mod tests;
 pub mod trial;

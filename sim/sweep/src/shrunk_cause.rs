@@ -62,7 +62,7 @@ pub(crate) fn describe(plan: &Plan, check: &str) -> String {
         [others @ .., last] => format!("{} and {last}", others.join(", ")),
     };
     format!(
-        "With {} and {}, the failure needs {faults}",
+        "With {} and {}, the failure occurs with {faults}",
         count(plan.cluster.replicas.into(), "replica"),
         count(plan.workload.operations.into(), "random operation"),
     )

@@ -41,7 +41,7 @@ pub(super) fn render(explanation: &Explanation) -> String {
     if needed.is_empty() || !explanation.causes.is_empty() {
         needed.extend(needed_entries(&explanation.causes, explanation.baseline));
     }
-    out.push_str(&section("Faults and steps that the failure needs", needed));
+    out.push_str(&section("The effect of each fault and step", needed));
     out.push_str(&section("Dependence on chance", chance(explanation)));
     out.push_str(&closest_passing_run(explanation));
     if explanation.slots.is_empty() {
@@ -74,22 +74,35 @@ fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<
     if causes.is_empty() {
         return vec!["none: the plan has no faults or steps".to_owned()];
     }
-    // If no re-run of the full plan fails, then re-runs without an entry prove nothing.
-    let are_rates_meaningful = baseline.is_some_and(|share| share.failed > 0);
     let (mut rows, mut unneeded, mut untested) = (Vec::new(), Vec::new(), 0);
     for cause in causes {
         let effect = match (cause.fails_without, &cause.fails_instead, cause.futures) {
-            (Some(false), _, Some(RerunCounts { failed, futures })) if are_rates_meaningful => {
-                format!("without it, the run passes, and {failed} of {futures} re-runs fail")
-            }
-            (Some(false), ..) => "without it, the run passes".to_owned(),
+            (Some(false), _, without) => match baseline.zip(without) {
+                Some((with, without)) => format!(
+                    "{}{} of {} re-runs fail without it, and {} with it",
+                    if cause.is_needed {
+                        "needed: "
+                    } else {
+                        "this run passes without it, but the evidence is too thin: "
+                    },
+                    without.failed,
+                    without.futures,
+                    with.failed
+                ),
+                None => {
+                    "this run passes without it, but the evidence is too thin: the budget ran out"
+                        .to_owned()
+                }
+            },
             (Some(true), Some(check), _) => {
                 format!(
                     "without it, the run has a different failure, of `{}`",
                     CHECKS.shown(check)
                 )
             }
-            (Some(true), ..) if cause.needs_its_time => "only its delay is needed".to_owned(),
+            (Some(true), ..) if cause.needs_its_time => {
+                "this run depends only on its delay".to_owned()
+            }
             (Some(true), ..) => {
                 unneeded.push(format!("not needed: {}", cause.what));
                 continue;
@@ -180,7 +193,7 @@ fn chart(
 /// Otherwise that run passed by luck, and the point of divergence is arbitrary.
 fn closest_passing_run(explanation: &Explanation) -> String {
     let has_jump = !jumps(&explanation.checkpoints, 1).is_empty();
-    let has_needed_entry = (explanation.causes.iter()).any(|c| c.fails_without == Some(false));
+    let has_needed_entry = (explanation.causes.iter()).any(|c| c.is_needed);
     let divergence = explanation.divergence.as_ref();
     let Some(divergence) = divergence.filter(|_| has_jump || has_needed_entry) else {
         return String::new();

@@ -4,6 +4,7 @@
 //! the original random decisions and then, if that passes, with new ones.
 
 use serde::Serialize;
+use synod_reports::interval::{SIGNIFICANCE, fisher};
 use synod_reports::record::RunRecord;
 use synod_scenario::plan::Plan;
 
@@ -21,6 +22,13 @@ pub struct RerunCounts {
     pub futures: u64,
 }
 
+impl RerunCounts {
+    /// Returns whether these re-runs fail significantly more often than the `other` ones.
+    fn exceeds(self, other: Self) -> bool {
+        fisher((self.failed, self.futures), (other.failed, other.futures)) <= SIGNIFICANCE
+    }
+}
+
 /// An entry of the plan (a fault, step or override), and the effect of removing it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct EntryEffect {
@@ -35,8 +43,10 @@ pub struct EntryEffect {
     /// Whether only the step's delay is needed: the run fails if the step merely waits, but not if the
     /// step is removed.
     pub needs_its_time: bool,
-    /// The re-runs without the entry. `None` if the entry is not needed or the budget ran out.
+    /// The re-runs without the entry. `None` if the run fails without it or the budget ran out.
     pub futures: Option<RerunCounts>,
+    /// Whether significantly fewer re-runs fail without the entry than with it. One passing run may be chance.
+    pub is_needed: bool,
     /// The plan without the entry, if that plan is valid.
     #[serde(skip)]
     pub without: Option<Plan>,
@@ -51,16 +61,19 @@ impl EntryEffect {
             fails_instead: None,
             needs_its_time: false,
             futures: None,
+            is_needed: false,
             without,
         }
     }
 }
 
-/// Tests every entry of `plan`, and returns the results with the needed entries first.
+/// Tests every entry of `plan`, and returns the results with the needed entries first. `baseline` has the
+/// re-runs of the whole plan.
 pub fn test_entries(
     case: &mut TrialRunner<'_>,
     plan: &Plan,
     record: &RunRecord,
+    baseline: Option<RerunCounts>,
 ) -> Vec<EntryEffect> {
     let brief = case.repro_writer.minimal_file(plan);
     let mut causes: Vec<EntryEffect> = brief
@@ -96,13 +109,17 @@ pub fn test_entries(
     for cause in &mut causes {
         if let (Some(false), Some(without)) = (cause.fails_without, &cause.without) {
             cause.futures = failure_rate(case, without);
+            cause.is_needed = baseline
+                .zip(cause.futures)
+                .is_some_and(|(with, without)| with.exceeds(without));
         }
     }
     causes.sort_by_key(|cause| match cause.fails_without {
-        Some(false) => 0,
-        Some(true) if cause.needs_its_time || cause.fails_instead.is_some() => 1,
-        None => 2,
-        Some(true) => 3,
+        _ if cause.is_needed => 0,
+        Some(false) => 1,
+        Some(true) if cause.needs_its_time || cause.fails_instead.is_some() => 2,
+        None => 3,
+        Some(true) => 4,
     });
     causes
 }

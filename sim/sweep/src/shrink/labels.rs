@@ -1,15 +1,15 @@
 //! Labels each line of the shrunk file by experiment.
 //!
-//! A fault or setting is *needed* if the file does not reproduce the failure without it. An amount
-//! is *free* within the range of values that still fail. An entry that turns out not to be needed
-//! is removed before labelling.
+//! The run *depends* on a fault or setting if the file does not reproduce the failure without it. That is one trial,
+//! so it may be chance; `explain` counts re-runs. An amount is *free* within the range of values that still fail.
+//! An entry on which the run does not depend is removed before labelling.
 
 use crate::shrink::amounts::{Amount, AmountUnit};
 use crate::shrink::repro_file::ReproFile;
 use crate::shrink::search::ShrinkSearch;
 
 /// The label of a line without which the failure does not occur.
-pub const NEEDED: &str = "  # needed";
+pub const NEEDED: &str = "  # this run depends on it";
 /// The label of a line without which the same check fails for a different reason: an expectation
 /// has lost its context, or the run fails even without its injected bug.
 const KEPT: &str = "  # kept: without it, the same check fails for a different reason";
@@ -17,7 +17,7 @@ const KEPT: &str = "  # kept: without it, the same check fails for a different r
 const UNTRIED: &str = "  # not tried: the budget ran out";
 
 impl ShrinkSearch<'_> {
-    /// Returns the file of the best plan, with a comment on each line that says whether it is needed.
+    /// Returns the file of the best plan, with a comment on each line that says whether the run depends on it.
     pub fn labelled(&mut self) -> ReproFile {
         self.center_amounts();
         self.settings();
@@ -135,7 +135,10 @@ impl ShrinkSearch<'_> {
         };
         let [low, high] = ends.map(|end| amount.format(end));
         if ends == [amount.value; 2] && !beyond.is_empty() {
-            format!("needed: does not fail at {}", beyond.join(" or "))
+            format!(
+                "this run depends on it: does not fail at {}",
+                beyond.join(" or ")
+            )
         } else {
             format!("free: fails from {low} to {high}")
         }

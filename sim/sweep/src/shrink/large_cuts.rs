@@ -1,4 +1,4 @@
-//! The first pass on a long plan: removes whole kinds of fault, whole periods and replicas.
+//! A pass on a long plan: removes whole kinds of fault, whole periods and replicas.
 //!
 //! In a dense schedule, any removal changes the timing of all that follows, so a small cut keeps the failure
 //! hardly more often than a large one. This pass therefore spends its runs on large cuts, under many seeds.

@@ -221,6 +221,8 @@ impl ShrinkSearch<'_> {
     /// Applies all passes until none makes progress. Returns `false` if the budget ran out first.
     pub(crate) fn run_passes(&mut self) -> bool {
         self.take([edits::move_faults_to_nemesis(&self.best)]);
+        self.keep_suspects();
+        self.log_pass("suspects");
         self.large_cuts();
         self.log_pass("large cuts");
         let is_done = loop {

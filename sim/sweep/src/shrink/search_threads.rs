@@ -81,6 +81,8 @@ fn run_here(spec: &RunSpec, extent: Extent) -> Option<Trial> {
     let outcome = outcome.ok()??;
     Some(Trial {
         failure: target_failure(&outcome.record, &outcome.trace),
+        replicas: outcome.trace.involved(&outcome.record).replicas().collect(),
+        effects: outcome.effects,
         record: outcome.record,
         exposure: outcome.exposure,
     })

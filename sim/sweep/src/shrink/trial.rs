@@ -1,9 +1,13 @@
 //! The result of running one candidate.
 
+use std::collections::BTreeMap;
+
+use synod_adapter::ids::Node;
 use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::Exposure;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::plan::EffectKey;
 
 /// The failure that a candidate must reproduce.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,6 +26,10 @@ pub(crate) struct Trial {
     pub record: RunRecord,
     pub failure: Option<TargetFailure>,
     pub exposure: Option<Exposure>,
+    /// The replicas that the failure names.
+    pub replicas: Vec<Node>,
+    /// How often each part of the plan took effect.
+    pub effects: BTreeMap<EffectKey, u64>,
 }
 
 impl Trial {

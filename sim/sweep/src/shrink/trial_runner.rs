@@ -21,7 +21,7 @@ use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search_threads::{self, Extent, STACK};
 use crate::shrink::trial::{TargetFailure, Trial};
 
-/// The number of candidates that are run between two checks of the budget.
+/// The number of a fast engine's runs that share one start of the threads.
 const CHUNK: usize = 32;
 
 /// A plan to try.
@@ -155,6 +155,15 @@ impl TrialRunner<'_> {
         self.spent.events >= self.budget || (self.halt)()
     }
 
+    /// Returns the number of runs that start together. The result does not depend on it, because each run counts
+    /// only if the earlier ones have left some of the budget.
+    fn chunk(&self) -> usize {
+        match self.spec.subject.is_slow() {
+            true => self.jobs.max(1),
+            false => CHUNK,
+        }
+    }
+
     /// Returns whether a run reproduces the failure, in the same context and for the same reason.
     pub(crate) fn is_reproduced_by(&self, plan: &Plan, trial: &Trial) -> bool {
         let ground = self.ground.as_ref();
@@ -202,7 +211,7 @@ impl TrialRunner<'_> {
     /// Returns the first candidate, in list order, that reproduces the failure.
     pub(crate) fn first_failing(&mut self, candidates: &[Candidate]) -> Option<Hit> {
         let mut before = 0;
-        for chunk in candidates.chunks(CHUNK) {
+        for chunk in candidates.chunks(self.chunk()) {
             if self.should_stop() {
                 return None;
             }
@@ -231,7 +240,9 @@ impl TrialRunner<'_> {
             match one {
                 // A stop was requested.
                 None => return None,
+                Some(_) if self.spent.events >= self.budget => return None,
                 Some(Tried::Skipped) => {}
+                Some(Tried::Ran { name, .. }) if self.tried.contains(&name) => {}
                 Some(Tried::Ran {
                     name,
                     plan,
@@ -287,16 +298,17 @@ impl TrialRunner<'_> {
     /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
     pub(crate) fn trials(&mut self, plans: &[Plan]) -> Vec<Option<Trial>> {
         let mut trials = Vec::new();
-        for chunk in plans.chunks(CHUNK) {
+        for chunk in plans.chunks(self.chunk()) {
             if self.should_stop() {
                 break;
             }
             let new = self.in_parallel(chunk.len(), &|place| Some(self.trial(&chunk[place])));
-            for trial in new.iter().flatten() {
-                self.spent.runs += 1;
-                self.spent.events += trial.record.events;
+            for trial in new {
+                let trial = trial.filter(|_| self.spent.events < self.budget);
+                self.spent.runs += u64::from(trial.is_some());
+                self.spent.events += trial.as_ref().map_or(0, |it| it.record.events);
+                trials.push(trial);
             }
-            trials.extend(new);
         }
         trials.resize_with(plans.len(), || None);
         trials
@@ -352,6 +364,8 @@ fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> Trial {
         record: RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass),
         failure: None,
         exposure: None,
+        replicas: Vec::new(),
+        effects: Default::default(),
     })
 }
 
