@@ -7,7 +7,6 @@ mod bands;
 mod diagnosis;
 mod focus;
 pub mod html;
-mod in_flight;
 mod legend;
 pub mod model;
 pub mod perfetto;

@@ -7,11 +7,11 @@ def exchange(report: Report) -> None:
     """The view is centred on the decisive exchange, and zooming out removes the arrow labels."""
     focus = report.dataset("#data", "focus")
     report.check("the exchange has messages", len(focus["messages"]) > 0)
-    first, last = focus["from"][1], focus["to"][1]
     start, end = report.visible_range()
-    report.check("the whole exchange is visible", start < first and last < end)
-    offset = (start + end) / 2 - (first + last) / 2
-    report.check("the exchange is centred", abs(offset) < (end - start) / 20)
+    sent = [it[3][1] for it in report.data["messages"] if it[3] and it[3][0] in focus["messages"]]
+    shown = [time for time in sent if start < time < end] + [report.data["violation"][1]]
+    report.check("the last messages of the exchange are visible", max(sent) in shown)
+    report.check("they are spread over the view", max(shown) - min(shown) > (end - start) / 10)
     kinds = {label.split(" ")[0] for label in report.dataset("#diagram", "labels")}
     report.check(
         "arrows are labelled with their message type",

@@ -1,8 +1,8 @@
 """Tests the HTML pages in headless Chromium. Run it with `cargo xtask browser`.
 
-It opens the reports of a short failing run, a very long one, a stalled run, a passing run, and a
-history that contains markup, and then the pages of four sweeps. Input is sent as real mouse and
-keyboard events.
+It opens the reports of a short failing run, a very long one, a stalled run, a passing run, three
+runs with copies, and a history that contains markup, and then the pages of four sweeps. Input is
+sent as real mouse and keyboard events.
 """
 
 import argparse
@@ -14,8 +14,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
+import event_log
 import failure_view
 import interactions
 import markup
@@ -28,6 +30,14 @@ FOLDER = Path(__file__).parent
 BROWSERS = ["chromium", "chromium-browser", "google-chrome", "chrome-headless-shell"]
 # The seeds that are searched for a failing run.
 SEEDS = range(200)
+# The runs that are compared with their event logs: the options, a part of the failure's message,
+# and a part of the name of the run's copy.
+COMPARED = {
+    "stale-read": ("--bug commit-over-hole --only linearizability", "not linearizable", None),
+    "outage": ("--bug accepted-before-fsync --checks client", "after a power loss", "an audit"),
+    "fencing": ("--bug promise-before-fsync --checks client", "lower ballot", "an audit"),
+    "second-fault": ("--bug COPYBUG", "in a copy of the run", "added faults"),
+}
 # The exclusive limit on the size of a report: `synod_reports::page::html::BYTES_MAX`.
 BYTES_MAX = 3_000_000
 # The time for one report. Playwright has no timeout for a script that never returns.
@@ -65,6 +75,21 @@ def write_reports(synod: Path, out: Path) -> None:
                 return
         raise CheckFailed(f"no seed in {SEEDS} of short.toml detects {bug}")
 
+    def trace_with_log(name: str, options: str, message: str) -> None:
+        selected = [FOLDER / "short.toml", *options.split()]
+        seeds, folder = f"{SEEDS.start}..{SEEDS.stop}", out / f"{name}-sweep"
+        limits = ["--seeds", seeds, "--max-fail", "20", "--shrink", "0", "--quiet"]
+        run({1}, "sweep", *selected, *limits, "--out", folder)
+        runs = map(json.loads, (folder / "results.jsonl").read_text(encoding="utf-8").splitlines())
+        seed = next((it["seed"] for it in runs if message in it.get("message", "")), None)
+        if seed is None:
+            raise CheckFailed(f"no failure of `{options}` has `{message}`")
+        trace({1}, name, FOLDER / "short.toml", f"--seed {seed} {options}")
+        log = out / f"{name}.jsonl"
+        run({1}, "trace", *selected, "--seed", str(seed), "--as", "jsonl", "--out", log)
+
+    for name, (options, message, _) in COMPARED.items():
+        trace_with_log(name, options, message)
     trace_first_failure("short", "commit-over-hole", "linearizability")
     add_failure_curve(out / "short.html")
     trace_first_failure("stalled", "no-accept-retransmit", "progress")
@@ -120,6 +145,7 @@ def main() -> None:
         "passing": interactions.passing_run,
         "markup": markup.is_inert,
         **overview.tests(),
+        **{name: partial(event_log.agrees, copy=it[2]) for name, it in COMPARED.items()},
     }
     with sync_playwright() as playwright:
         flags = ["--disable-gpu", "--disable-quic"]

@@ -59,14 +59,16 @@ def check_failures(page: Page, summary: dict[str, Any], folder: Path) -> None:
         require(message, failure["message"].startswith(message) and message != "", True)
         shrunk = folder / "failures" / failure["fingerprint"] / "shrunk.toml"
         if shrunk.exists():
-            require("the cause", "the failure needs" in card.inner_text(), True)
+            require("the cause", "the failure occurs with" in card.inner_text(), True)
             card.get_by_text("The shrunk run", exact=True).click()
             steps, lines = card.locator(".steps").inner_text(), shrunk.read_text().splitlines()
             needed = [line for line in lines if line.startswith(("title", "[[")) or "# " in line]
             require("the shrunk run", [it for it in steps.splitlines() if it in needed], needed)
-        command = shlex.split(card.locator(".command").inner_text())
+        command = shlex.split(card.locator(".command").inner_text(), comments=True)
         require(str(command), command[-1].endswith("shrunk.toml"), shrunk.exists())
-        require("a file to replay", Path(command[-1]).is_file(), True)
+        require("a file to replay", (folder / command[-1]).is_file(), True)
+        report = (shrunk.parent / "report.html").read_text(encoding="utf-8")
+        require("the report's link to this page", '"overview":"../../index.html"' in report, True)
         for link in card.locator("a").all():
             require("a linked file", (folder / (link.get_attribute("href") or "")).is_file(), True)
 

@@ -2,7 +2,7 @@
 
 use super::markup::{Limits, collapsed};
 use crate::Family;
-use crate::aliases::SCENARIOS;
+use crate::aliases::{COUNTERS, SCENARIOS};
 use crate::fault_entry::FaultEntry;
 use crate::summary::{FailureRateBound, Summary};
 use crate::table::{bytes, count, duration, grouped, rounded};
@@ -106,6 +106,18 @@ pub(super) fn section(summary: &Summary, limits: Limits) -> String {
         &count(summary.scenarios.len() as u64, "scenario"),
         &scenarios,
     );
+    let faults = summary
+        .faults
+        .iter()
+        .map(|(kind, times)| vec![COUNTERS.shown(kind).to_owned(), grouped(*times)]);
+    if !summary.faults.is_empty() {
+        let table = limits.table(
+            "fault-effects",
+            &["fault or effect", "times"],
+            &Vec::from_iter(faults),
+        );
+        out += &collapsed("The faults that took effect", &table);
+    }
     let undelivered = limits.list(&undelivered_notes(&summary.coverage));
     if !undelivered.is_empty() {
         out += &collapsed("Message coverage by role", &undelivered);

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::page::model::{EventPosition, LaneKind, Message, Operation, Page};
+use crate::page::model::{EventPosition, LaneKind, Message, Operation, Page, SpanKind};
 
 /// The maximum number of messages in a causal chain. Four cover a request, one round trip between
 /// replicas, and the reply.
@@ -23,6 +23,8 @@ pub(super) struct Focus {
     to: EventPosition,
     /// The send event numbers of the messages in the exchange.
     messages: Vec<u64>,
+    /// The numbers of the events that the failure cites, such as the invocation of a lost write.
+    cited: Vec<u64>,
 }
 
 /// An event whose cause is sought.
@@ -41,6 +43,7 @@ impl Focus {
             from: violation,
             to: violation,
             messages: Vec::new(),
+            cited: cited_events.to_vec(),
         };
         let operations = &page.operations;
         let returned = operations.iter().find(|it| it.ret == Some(violation));
@@ -180,9 +183,21 @@ fn last_effect(page: &Page, until: EventPosition) -> Option<Effect> {
 /// A delivery at the same instant was handled in the same step. Otherwise the replica probably
 /// waited for its disk, so the latest delivery about the same slot is preferred to any other.
 fn cause(page: &Page, effect: Effect) -> Option<(&Message, EventPosition)> {
+    // A replica remembers no message from before it was down.
+    let downtimes = page
+        .spans
+        .iter()
+        .filter(|it| it.sort == SpanKind::Down && it.lanes == [effect.lane]);
+    let boot = downtimes
+        .map(|it| it.to)
+        .filter(|at| *at <= effect.at)
+        .max();
     let received = page.messages.iter().filter(|it| it.to == effect.lane);
     let deliveries = received.filter_map(|message| {
-        let delivered = message.delivered.iter().rfind(|at| **at <= effect.at)?;
+        let delivered = message
+            .delivered
+            .iter()
+            .rfind(|at| Some(**at) > boot && **at <= effect.at)?;
         let same_step = delivered.time == effect.at.time;
         let same_slot = overlap(message.slots, effect.slots) && is_near(*delivered, effect.at);
         Some(((same_step, same_slot, *delivered), message, message.sent?))

@@ -18,7 +18,7 @@ pub const BYTES_MAX: usize = 3_000_000;
 
 const MARKUP: &str = include_str!("app/page.html");
 const STYLE: &str = include_str!("app/page.css");
-const SCRIPT: [&str; 12] = [
+const SCRIPT: [&str; 13] = [
     include_str!("app/dom.js"),
     include_str!("app/data.js"),
     include_str!("app/legend.js"),
@@ -30,6 +30,7 @@ const SCRIPT: [&str; 12] = [
     include_str!("app/diagram.js"),
     include_str!("app/clients.js"),
     include_str!("app/panels.js"),
+    include_str!("app/location.js"),
     include_str!("app/main.js"),
 ];
 

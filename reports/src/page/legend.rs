@@ -85,7 +85,7 @@ const GROUPS: [Group; 8] = [
         events: "fault,is killed,loses power,halts,is paused,is resumed,kill,power-loss,pause,\
             crash-in-step,crash-at-trigger,crash-in-recovery,stale-clock-reading,slow-cpu,\
             corruption,disconnect,clock-jump,clock-drift,diverge,override,burst|preload,excused,\
-            fault-budget",
+            fault-budget,failure",
     },
     Group {
         title: "Disk faults",

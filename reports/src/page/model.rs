@@ -48,6 +48,9 @@ pub struct Page {
     /// The command that replays the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reproduce: Option<String>,
+    /// The relative URL of the sweep's overview.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overview: Option<String>,
     /// Names and formatted values for the report's header.
     pub figures: Vec<(String, String)>,
     /// The replicas, followed by the clients.
@@ -114,7 +117,8 @@ pub enum LaneKind {
 pub struct Span {
     /// The type of the span.
     pub sort: SpanKind,
-    /// The ballot, the cause of a downtime, or the fault's description, which starts with its kind.
+    /// The ballot, the cause of a downtime, the purpose of a copy, or the fault's description, which starts with
+    /// its kind.
     pub name: String,
     /// The first event.
     pub from: EventPosition,
@@ -138,6 +142,8 @@ pub enum SpanKind {
     Down,
     /// A replica is paused.
     Paused,
+    /// The events happen only in a copy of the run.
+    Copy,
 }
 
 /// The part of a run whose individual events are in the report.
@@ -165,12 +171,30 @@ pub struct Message {
     pub kind: u16,
     /// The send event, or `None` if the send precedes the window.
     pub sent: Option<EventPosition>,
-    /// The delivery of each copy. Empty if the message was lost or is in [`Page::in_flight`].
+    /// The delivery of each copy.
     pub delivered: Vec<EventPosition>,
+    /// The reason why there is none.
+    pub fate: Option<UndeliveredFate>,
+    /// The line of the send in the event log. Only a message near the violation has it.
+    pub text: Option<String>,
     /// The first and the last slot in the message, inclusive.
     pub slots: Option<(u64, u64)>,
     /// The message's ballot, as an index into [`Page::ballots`].
     pub ballot: Option<u32>,
+}
+
+/// The reason why a message has not arrived.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum UndeliveredFate {
+    /// A fault has dropped it.
+    Lost,
+    /// It was in flight at the last event.
+    InFlight,
+    /// It was in flight when an audit copied the run, and did not reach its receiver in the copy.
+    InFlightAtAudit,
+    /// Its receiver was down, or its link session had ended.
+    Discarded,
 }
 
 type MessageRow = (
@@ -181,10 +205,12 @@ type MessageRow = (
     Vec<EventPosition>,
     Option<(u64, u64)>,
     Option<u32>,
+    Option<UndeliveredFate>,
+    Option<String>,
 );
 
 impl From<MessageRow> for Message {
-    fn from((from, to, kind, sent, delivered, slots, ballot): MessageRow) -> Self {
+    fn from((from, to, kind, sent, delivered, slots, ballot, fate, text): MessageRow) -> Self {
         Self {
             from,
             to,
@@ -193,6 +219,8 @@ impl From<MessageRow> for Message {
             delivered,
             slots,
             ballot,
+            fate,
+            text,
         }
     }
 }
@@ -207,6 +235,8 @@ impl From<Message> for MessageRow {
             it.delivered,
             it.slots,
             it.ballot,
+            it.fate,
+            it.text,
         )
     }
 }
@@ -327,6 +357,8 @@ mod tests {
         };
         let page = Page {
             messages: vec![Message {
+                fate: None,
+                text: None,
                 from: 1,
                 to: 2,
                 kind: 3,

@@ -6,11 +6,13 @@
 //! several events at one virtual instant, so `Layout` spreads those `STEP_NS` apart. The exact
 //! time of each event is in `args.time_ns`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::page::model::{EventPosition, Message, Page, ReportEvent, Span, SpanKind};
+use crate::page::model::{
+    EventPosition, Message, Page, ReportEvent, Span, SpanKind, UndeliveredFate,
+};
 use crate::table::grouped;
 
 /// The trace process whose threads are the replicas and clients.
@@ -42,7 +44,11 @@ impl Layout {
             let send = message.sent.map(|at| (message.from, at.number));
             events.extend(message.delivered.iter().map(|at| (*at, message.to, send)));
         }
-        events.extend(happenings(page).filter_map(|it| Some((it.at, it.lane?, None))));
+        events.extend(
+            page.happenings
+                .iter()
+                .filter_map(|it| Some((it.at, it.lane?, None))),
+        );
         events.sort_by_key(|(at, ..)| *at);
         let mut layout = Self::default();
         let mut latest = BTreeMap::new();
@@ -68,10 +74,6 @@ impl Layout {
             room.saturating_sub(GAP_NS).min(SLICE_NS)
         })
     }
-}
-
-fn happenings(page: &Page) -> impl Iterator<Item = &ReportEvent> {
-    page.happenings.iter().filter(|it| !page.is_mark(it))
 }
 
 /// The JSON text of the trace's events. As values, they would need twenty times the memory.
@@ -106,12 +108,12 @@ pub fn perfetto(page: &Page) -> String {
     let mut events = Events(r#"{"traceEvents":["#.to_owned());
     names(page).into_iter().for_each(|it| events.push(it));
     let lane = |lane: u16| lane_name(page, lane);
-    let (layout, in_flight) = (Layout::of(page), page.in_flight());
+    let layout = Layout::of(page);
     for message in &page.messages {
-        slices(&mut events, page, &layout, &in_flight, message);
+        slices(&mut events, page, &layout, message);
         flows(&mut events, page, &layout, message);
     }
-    for happening @ ReportEvent { at, .. } in happenings(page) {
+    for happening @ ReportEvent { at, .. } in &page.happenings {
         let start = happening.lane.map_or(at.time, |it| layout.start(it, *at));
         events.push(json!({
             "name": happening.text, "cat": kind_name(page, happening.kind), "ph": "i",
@@ -190,13 +192,7 @@ fn lane_name(page: &Page, lane: u16) -> &str {
 }
 
 /// Adds a slice for the send of a message and one for each delivery.
-fn slices(
-    events: &mut Events,
-    page: &Page,
-    layout: &Layout,
-    in_flight: &BTreeSet<u64>,
-    message: &Message,
-) {
+fn slices(events: &mut Events, page: &Page, layout: &Layout, message: &Message) {
     let kind = kind_name(page, message.kind);
     let ballot = message.ballot.and_then(|it| page.ballots.get(it as usize));
     let mut slice = |at: EventPosition, lane: u16, name: String| {
@@ -211,12 +207,12 @@ fn slices(
     };
     let [from, to] = [message.from, message.to].map(|lane| lane_name(page, lane));
     if let Some(at) = message.sent {
-        let fate = if in_flight.contains(&at.number) {
-            " (in flight at the end)"
-        } else if message.delivered.is_empty() {
-            " (lost)"
-        } else {
-            ""
+        let fate = match message.fate {
+            None => "",
+            Some(UndeliveredFate::Lost) => " (lost)",
+            Some(UndeliveredFate::InFlight) => " (in flight at the end)",
+            Some(UndeliveredFate::InFlightAtAudit) => " (in flight at the audit)",
+            Some(UndeliveredFate::Discarded) => " (discarded)",
         };
         slice(at, message.from, format!("{kind} to {to}{fate}"));
     }
@@ -257,6 +253,7 @@ fn add_span<'a>(events: &mut Events, id: u64, span: &Span, lane: &impl Fn(u16) -
             None => (2, "fault", span.name.clone()),
         },
         SpanKind::Down => (3, "down", format!("{replicas}: {}", span.name)),
+        SpanKind::Copy => (2, "copy", span.name.clone()),
         SpanKind::Paused => (3, "paused", format!("{replicas} is paused")),
     };
     for (phase, at) in [("b", span.from), ("e", span.to)] {

@@ -141,6 +141,10 @@ impl Page {
             cut(text);
             changes.iter_mut().for_each(|(_, value)| cut(value));
         }
+        self.messages
+            .iter_mut()
+            .flat_map(|it| &mut it.text)
+            .for_each(cut);
         for operation in &mut self.operations {
             cut(&mut operation.text);
             operation.key.iter_mut().for_each(cut);

@@ -80,8 +80,6 @@ pub enum Recording {
     EventLog,
     /// As [`Self::EventLog`], with [`RunOutcome::steps`].
     Steps,
-    /// The client history and the data for the HTML report.
-    Page,
     /// The client history, the event log and the data for the HTML report.
     Everything,
 }
@@ -305,7 +303,6 @@ impl<J: TestOracle> Run<J> {
         let (event_log, html) = match spec.record {
             Recording::Nothing => (false, false),
             Recording::EventLog | Recording::Steps => (true, false),
-            Recording::Page => (false, true),
             Recording::Everything => (true, true),
         };
         log_capture::set_capture(event_log || html);

@@ -108,8 +108,7 @@ pub fn execute(
             Recording::Nothing
         }
         Artifacts::EventLog => Recording::EventLog,
-        Artifacts::Page(_) => Recording::Page,
-        Artifacts::Everything => Recording::Everything,
+        Artifacts::Page(_) | Artifacts::Everything => Recording::Everything,
     };
     let mut spec = run_spec(settings, drawn)?;
     spec.record = record;
@@ -158,7 +157,11 @@ pub fn execute(
             });
         }
         let page = match item.keep {
-            Artifacts::Page(rows) => page::of_run(&outcome, rows),
+            Artifacts::Page(rows) => {
+                let page = page::of_run(&outcome, rows);
+                outcome.event_log = EventLog::new();
+                page
+            }
             _ => page::of_run(&outcome, page::REPORT_ROWS_MAX),
         };
         let mut line = ResultLine::new(outcome.record);
@@ -302,7 +305,7 @@ fn page_of_reproducer(
     trace: &mut TypedTrace,
 ) -> Option<Page> {
     let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
-    spec.record = Recording::Page;
+    spec.record = Recording::Everything;
     let outcome = decide(&spec, Rerun::Skip, &mut |spec| source.run_plan(spec)).outcome;
     let page = page::of_run(&outcome, page::REPORT_ROWS_MAX)?;
     trace.failure = outcome.trace.failure;

@@ -2,6 +2,7 @@
 
 pub(crate) mod counterexample;
 pub mod history;
+mod log_text;
 mod omitted_reads;
 mod own_operations;
 pub(crate) mod report;

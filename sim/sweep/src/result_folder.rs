@@ -465,7 +465,7 @@ impl ResultFolder {
         if let Some(history) = &report.history {
             place.write(HISTORY_FILE, history)?;
         }
-        if let Some(page) = failure_html(report, REPRO_FILE) {
+        if let Some(page) = failure_html(report, REPRO_FILE, overview_name(self.path())) {
             place.write(HTML_REPORT_FILE, page)?;
         }
         if !report.event_log.is_empty() {

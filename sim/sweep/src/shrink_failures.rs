@@ -15,7 +15,7 @@ use synod_reports::tally::failure_of;
 
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
-use crate::result_folder::{ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE};
+use crate::result_folder::{ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, overview_name};
 use crate::results::results;
 use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
@@ -124,7 +124,7 @@ pub fn shrink_failures(
     let worked = pool.work(place, &mut || items.next(), &mut |report| {
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");
-        let page = failure_html(&report, SHRUNK_FILE);
+        let page = failure_html(&report, SHRUNK_FILE, overview_name(folder.path()));
         let (failure, smaller) = (&failures[number], outcome_of(report));
         let file = smaller.as_ref().ok().map(|it| &it.file);
         let place = folder.failure_folder(&failure.fingerprint);

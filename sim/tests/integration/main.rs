@@ -33,6 +33,7 @@ mod scenario_keys;
 mod scenario_warnings;
 mod schemas;
 mod script_steps;
+mod server_causes;
 mod server_copies;
 mod server_files;
 mod server_hosts;

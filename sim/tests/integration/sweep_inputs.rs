@@ -136,7 +136,7 @@ fn each_shipped_entry_that_is_too_general_says_so() {
     {
         let (mut known, _) = synod_sweep::known_failures::read(&file).unwrap();
         known.retain(|it| !it.reason.ends_with("other stalls match too"));
-        let warnings = synod_sweep::general_entries(&known, sim, &[]);
+        let warnings = synod_sweep::general_entries(&known, &[]);
         assert!(warnings.is_empty(), "{file:?}: {warnings:?}");
     }
 }

@@ -77,7 +77,7 @@ function drawBar(pen, one, { from, to, y }) {
   pen.fillRect(from, y, to - from, BAR);
   pen.globalAlpha = 1;
   pen.lineWidth = 2;
-  if (guilty.has(one.id) || (cursor && cursor.of === one)) {
+  if (guilty.has(one.id) || cited.has(one.call[0]) || (cursor && cursor.of === one)) {
     pen.strokeStyle = cursor && cursor.of === one ? colours.ink : colours.bad;
     pen.strokeRect(from, y, to - from, BAR);
   }

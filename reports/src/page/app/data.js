@@ -5,15 +5,23 @@ const isReplica = (lane) => page.lanes[lane] !== undefined && page.lanes[lane].s
 const laneName = (lane) => (page.lanes[lane] === undefined ? "?" : page.lanes[lane].name);
 const hasReplicas = page.lanes.some((lane) => lane.sort === "replica");
 
-// A happening of the kind "in flight" is not an event: it marks the message that was sent then.
-const isMark = ([, , kind]) => page.kinds[kind] === "in flight";
-const inFlight = new Set(page.happenings.filter(isMark).map(([at]) => at[0]));
-const fateOf = (message) => (inFlight.has(message.sent[0]) ? "still in flight when the run ends" : "lost");
+const FATES = {
+  lost: "lost",
+  "in-flight": "still in flight when the run ends",
+  "in-flight-at-audit": "in flight when the audit begins, which counts an acknowledgement as received",
+  discarded: "discarded, because its receiver is down or its link session has ended",
+};
+const fateOf = (message) => FATES[message.fate];
+const isDropped = (message) => message.fate === "lost" || message.fate === "discarded";
 
-const messages = page.messages.map(([from, to, kind, sent, delivered, slots, ballot]) => (
-  { from, to, kind: page.kinds[kind], sent, delivered, slots, ballot: page.ballots[ballot] }));
-const happenings = page.happenings.filter((one) => !isMark(one)).map(([at, lane, kind, slot, text, changes]) => (
+const messages = page.messages.map(([from, to, kind, sent, delivered, slots, ballot, fate, line]) => (
+  { from, to, kind: page.kinds[kind], sent, delivered, slots, ballot: page.ballots[ballot], fate, line }));
+const happenings = page.happenings.map(([at, lane, kind, slot, text, changes]) => (
   { at, lane, kind: page.kinds[kind], slots: slot === null ? null : [slot, slot], text, changes }));
+// The parts of the run that happen only in a copy of it. The other scripts would draw them on a lane.
+const copies = page.spans.filter((span) => span.sort === "copy");
+page.spans = page.spans.filter((span) => span.sort !== "copy");
+const copyAt = (number) => copies.findLast((copy) => copy.from[0] <= number);
 const operations = page.operations;
 
 // Everything that happens is a point: {sort, number, time, lane, of}.
@@ -40,6 +48,7 @@ const stuck = explanation ? operationById.get(explanation.operation) : undefined
 const exchange = JSON.parse(byId("data").dataset.focus);
 const decisive = new Set(messages.filter((message) => (
   exchange && message.sent && exchange.messages.includes(message.sent[0]))));
+const cited = new Set(exchange ? exchange.cited : []);
 const isDiagnosis = ([name]) => name.startsWith("diagnosis: ");
 const diagnosis = Object.fromEntries(
   page.figures.filter(isDiagnosis).map(([name, text]) => [name.split(" ")[1], text]));
@@ -63,9 +72,10 @@ for (const one of operations) {
 }
 
 // What is asked for; null, or empty, asks for nothing in particular.
-const filter = { slot: null, key: null, node: null, kinds: new Set() };
+const filter = { slot: null, key: null, node: null, kinds: new Set(), text: "" };
 const isFiltered = () => (
-  filter.slot !== null || filter.key !== null || filter.node !== null || filter.kinds.size > 0);
+  filter.slot !== null || filter.key !== null || filter.node !== null || filter.kinds.size > 0
+  || filter.text !== "");
 
 function inSlots(of, slot) {
   if (of.slot !== undefined) return of.slot === slot;
@@ -86,6 +96,7 @@ function isWanted(point) {
   if (filter.kinds.size > 0 && !filter.kinds.has(kindOf(point))) return false;
   if (filter.slot !== null && !inSlots(of, filter.slot)) return false;
   if (filter.key !== null && !onKey(of, filter.key)) return false;
+  if (filter.text !== "" && !textOf(point).toLowerCase().includes(filter.text.toLowerCase())) return false;
   if (filter.node === null) return true;
   if (of.from !== undefined) return of.from === filter.node || of.to === filter.node;
   return point.lane === filter.node;
@@ -112,7 +123,11 @@ function firstWhere(list, isBehind) {
   return low;
 }
 
-const seconds = (time) => (time / 1e9).toFixed(6);
+// The point with this event number, or else the last one before it.
+const pointNumbered = (number) => points[Math.max(0, firstWhere(points, (point) => point.number > number) - 1)];
+
+// The event log cuts a time off after its microseconds.
+const seconds = (time) => (Math.floor(time / 1000) / 1e6).toFixed(6);
 // A history of somebody else has one clock, and its unit is not known.
 const whenOf = (number, time) => (hasReplicas ? `${seconds(time)} s #${number}` : `at ${number}`);
 
@@ -129,6 +144,7 @@ function textOf(point) {
   switch (point.sort) {
     case "send": {
       const fate = of.delivered.length === 0 ? `, which is ${fateOf(of)}` : "";
+      if (of.line) return of.line + fate;
       return `${at}sends to ${laneName(of.to)}: ${of.kind}${ballot}${slotsText(of.slots)}${fate}`;
     }
     case "arrive": {

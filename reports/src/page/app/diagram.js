@@ -45,6 +45,7 @@ function drawDiagram() {
   pen.clip();
   drawAxis(pen, width, height);
   labelBoxes = [];
+  drawCopies(pen, width, height, x);
   drawFaults(pen, width, height, x);
   drawLanes(pen, width, x);
   crowd = crowdOf(width);
@@ -84,6 +85,27 @@ function drawAxis(pen, width, height) {
     pen.globalAlpha = 1;
     pen.fillText(label, x + 3, 6);
   }
+}
+
+// Hatches the part of a picture that exists only in a copy of the run.
+function drawCopies(pen, width, height, x) {
+  pen.save();
+  pen.strokeStyle = colours.accent;
+  pen.fillStyle = colours.accent;
+  for (const copy of copies) {
+    const from = Math.max(LEFT, x(copy.from));
+    if (from > width) continue;
+    pen.globalAlpha = 0.12;
+    for (let at = from; at < width; at += 12) stroke(pen, at, 12, at, height);
+    pen.globalAlpha = 1;
+    if (x(copy.from) >= LEFT) pen.fillRect(from - 1, 12, 2, height);
+  }
+  const shown = copies.findLast((copy) => x(copy.from) < width - RIGHT);
+  if (shown && height > 100) {
+    const left = Math.min(Math.max(LEFT, x(shown.from)) + 4, width - RIGHT - pen.measureText(shown.name).width);
+    pen.fillText(shown.name, left, height - 7);
+  }
+  pen.restore();
 }
 
 function drawFaults(pen, width, height, x) {
@@ -147,7 +169,7 @@ function drawOperationBars(pen, x, focus) {
     if (to < LEFT || from > diagram.clientWidth) continue;
     const shade = shadeOf(one, one.call[0], one.lane, focus);
     pen.globalAlpha = shade.alpha;
-    pen.fillStyle = one === stuck ? colours.bad : one.fate === "unknown" ? colours.unknown : colours.done;
+    pen.fillStyle = one === stuck || cited.has(one.call[0]) ? colours.bad : one.fate === "unknown" ? colours.unknown : colours.done;
     pen.fillRect(from, laneY(one.lane) - 6, Math.max(2, to - from), 12);
     drawn += 1;
   }
@@ -185,7 +207,7 @@ function drawMessage(pen, x, message, alpha, colour, wide) {
     // An undelivered message is a stub, with a cross at its end if it was lost.
     const [at, end] = [x(message.sent), y + (to - y) * 0.3];
     arrowStroke(pen, message.kind, at, y, at + 12, end);
-    if (!inFlight.has(message.sent[0])) {
+    if (isDropped(message)) {
       stroke(pen, at + 9, end - 3, at + 15, end + 3);
       stroke(pen, at + 9, end + 3, at + 15, end - 3);
     }
@@ -257,7 +279,7 @@ function drawArrowLabels(pen, width, x) {
     const { message, x1, y1, x2, y2 } = arrow;
     if (!isClose && (rank(arrow) > 0 || view.to - view.from > 1000 * MILLIS)) continue;
     const isStub = message.delivered.length === 0;
-    const lost = isStub && !inFlight.has(message.sent[0]) ? ` to ${laneName(message.to)}, lost` : "";
+    const lost = isDropped(message) ? ` to ${laneName(message.to)}, ${message.fate}` : "";
     const text = plain(`${message.kind}${message.ballot ? " " + message.ballot : ""}${slotsText(message.slots)}${lost}`);
     pen.font = `${rank(arrow) === 0 ? "bold " : ""}11px system-ui, sans-serif`;
     pen.fillStyle = colours.hues[hue(message.kind)];

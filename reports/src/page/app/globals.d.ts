@@ -4,7 +4,7 @@
 type Position = [number, number];
 type Span = { name: string; from: Position; to: Position };
 
-declare const page: { kinds: string[]; spans: Span[]; violation?: Position };
+declare const page: { kinds: string[]; spans: Span[]; lanes: object[]; violation?: Position };
 declare const colours: { ink: string; bad: string; hues: string[] };
 declare const LEFT: number;
 declare const RIGHT: number;
@@ -22,3 +22,26 @@ declare function prepared(
   canvas: HTMLCanvasElement,
   height: number,
 ): { pen: CanvasRenderingContext2D; width: number; height: number };
+
+type Point = { number: number };
+
+declare const cursor: Point | null;
+declare const wanted: Point[];
+declare const view: { axis: string; from: number; to: number };
+declare const slotsOfKey: Map<string, Set<number>>;
+declare const filter: {
+  slot: number | null;
+  key: string | null;
+  node: number | null;
+  text: string;
+  kinds: Set<string>;
+};
+
+declare function pointNumbered(number: number): Point | undefined;
+declare function select(point: Point): void;
+declare function filtered(): void;
+declare function clear(): void;
+declare function setAxis(axis: string): void;
+declare function look(from: number, to: number): void;
+declare function lookAt(point: Point, events: number): void;
+declare function showDiagram(): void;

@@ -1,14 +1,14 @@
 // What is clicked and typed.
 
 // The cursor goes to a point.
-function select(point) {
+function select(point, listStays = false) {
   if (!point) return;
   if (cursor !== point) statesBefore = cursor ? statesAt(cursor.number) : null;
   cursor = point;
   hovered = null;
   fillDetail(point);
   fillReplicas();
-  fillEvents();
+  fillEvents(listStays);
   document.body.dataset.cursor = point.number;
   redraw();
 }
@@ -28,22 +28,32 @@ function walk(steps) {
   go(wanted[Math.min(Math.max(0, to), wanted.length - 1)]);
 }
 
-// The last event that led to the violation: what is wanted may have left out the very one.
 function toViolation() {
-  if (!page.violation) {
+  if (!violationPoint) {
     tell("this run has no violation");
     return;
   }
-  const place = firstWhere(wanted, (point) => point.number > page.violation[0]) - 1;
-  const point = wanted[Math.max(0, place)];
-  if (!point) {
-    tell("the filters hide every event: clear them to see the violation");
+  const name = diagnosis.stall ? "the last progress" : "the violation";
+  if (!wanted.includes(violationPoint)) {
+    tell(`the filters hide ${name}, ${whenOf(...page.violation)}: clear them to see it`);
     return;
   }
-  select(point);
-  if (isFiltered()) lookAt(point, 70);
+  select(violationPoint);
+  if (isFiltered()) lookAt(violationPoint, 70);
   else lookAtExchange();
-  tell(`${diagnosis.stall ? "the last progress" : "the violation"}, ${whenOf(...page.violation)}: ${textOf(point)}`);
+  tell(`${name}, ${whenOf(...page.violation)}: ${short(textOf(violationPoint), 200)}`);
+}
+
+// Scrolls as little as brings the diagram out from under the toolbar, or up from below the window.
+function showDiagram() {
+  const section = byId(hasReplicas ? "spacetime" : "clients");
+  section.style.scrollMarginTop = `${byId("tools").offsetHeight}px`;
+  section.scrollIntoView({ block: "nearest" });
+}
+
+function showViolation() {
+  toViolation();
+  if (violationPoint) showDiagram();
 }
 
 function filtered() {
@@ -51,12 +61,14 @@ function filtered() {
   const kinds = [...filter.kinds].join(", ");
   const asked = [
     filter.slot === null ? "" : `slot ${filter.slot}`, filter.key === null ? "" : `key ${filter.key}`,
-    filter.node === null ? "" : laneName(filter.node), kinds].filter((text) => text !== "").join(", ");
+    filter.node === null ? "" : laneName(filter.node), kinds, filter.text && `"${filter.text}"`,
+  ].filter((text) => text !== "").join(", ");
   tell(isFiltered() ? `${wanted.length} of ${points.length} drawn events: ${asked}` : `${points.length} events are drawn`);
   document.body.dataset.wanted = wanted.length;
   for (const button of byId("kinds").querySelectorAll("button")) {
     button.setAttribute("aria-pressed", String(filter.kinds.has(button.dataset.kind)));
   }
+  byId("search").value = filter.text;
   byId("slot").value = filter.slot === null ? "" : filter.slot;
   byId("key").value = filter.key === null ? "" : String([...slotsOfKey.keys()].indexOf(filter.key));
   byId("node").value = filter.node === null ? "" : String(filter.node);
@@ -66,7 +78,7 @@ function filtered() {
 }
 
 function clear() {
-  Object.assign(filter, { slot: null, key: null, node: null });
+  Object.assign(filter, { slot: null, key: null, node: null, text: "" });
   filter.kinds.clear();
   filtered();
 }
@@ -113,7 +125,7 @@ function fillFilters() {
   byId("kinds").hidden = kindsSeen.length < 2;
 }
 
-// Drags move what is seen; the wheel, with Ctrl or over the axis alone, goes closer.
+// Drags move what is seen. The wheel zooms with Ctrl, pans with Shift, and otherwise scrolls the page.
 function listenTo(canvas, pointUnder) {
   let held = null;
   const at = (event) => {
@@ -151,18 +163,19 @@ function listenTo(canvas, pointUnder) {
     redraw();
   });
   canvas.addEventListener("wheel", (event) => {
-    const [x] = at(event);
-    event.preventDefault();
     if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
       pan((event.deltaX || event.deltaY) / 1000);
+    } else if (event.ctrlKey || event.metaKey) {
+      zoom(event.deltaY > 0 ? 1.25 : 0.8, atX(at(event)[0], canvas.clientWidth));
     } else {
-      zoom(event.deltaY > 0 ? 1.25 : 0.8, atX(x, canvas.clientWidth));
+      return;
     }
+    event.preventDefault();
   }, { passive: false });
 }
 
 const KEYS = {
-  v: toViolation,
+  v: showViolation,
   0: fit,
   "+": () => zoom(0.6),
   "=": () => zoom(0.6),
@@ -174,13 +187,13 @@ const KEYS = {
   Home: () => go(wanted[0]),
   End: () => go(wanted[wanted.length - 1]),
   "?": toggleHelp,
-  "/": () => byId("slot").focus(),
-  Escape: clear,
+  "/": () => byId("search").focus(),
+  Escape: () => (byId("keys").hidden ? clear() : toggleHelp()),
 };
 
 function listen() {
   const click = (id, what) => byId(id).addEventListener("click", what);
-  click("violation", toViolation);
+  click("violation", showViolation);
   click("fit", fit);
   click("wider", KEYS["-"]);
   click("closer", KEYS["+"]);
@@ -196,6 +209,16 @@ function listen() {
     filter.slot = Number.isNaN(slot) ? null : slot;
     filtered();
   });
+  byId("search").addEventListener("input", (event) => {
+    filter.text = event.target.value;
+    filtered();
+  });
+  byId("search").addEventListener("keydown", (event) => {
+    if (event.key !== "Enter") return;
+    walk(event.shiftKey ? -1 : 1);
+    byId("story").scrollIntoView({ block: "nearest" });
+  });
+  window.addEventListener("hashchange", loadLocation);
   byId("key").addEventListener("change", (event) => {
     filter.key = event.target.value === "" ? null : [...slotsOfKey.keys()][Number(event.target.value)];
     filtered();
@@ -249,7 +272,8 @@ fillDetail(null);
 byId("axis").value = view.axis;
 listen();
 filtered();
-if (page.violation) toViolation();
+if (loadLocation()) redraw();
+else if (page.violation) toViolation();
 else if (wanted.length > 0) {
   select(wanted[0]);
   lookAt(wanted[0], 120);

@@ -4,6 +4,12 @@
 const SHOWN_EVENTS = 31;
 const tell = (text) => byId("status").replaceChildren(said(text));
 
+const eventLink = (number) => element("a", { href: `#event=${number}` }, `#${number}`);
+
+// A line of a verdict, in which each event number is a link.
+const withEventLinks = (line) => element("bdi", {}, ...plain(line).split(/(?<![\w&])#(\d+)\b/).map((part, at) => (
+  at % 2 === 1 ? eventLink(part) : part)));
+
 function fillHead() {
   const verdict = byId("verdict");
   verdict.textContent = page.verdict;
@@ -13,7 +19,17 @@ function fillHead() {
   message.hidden = !page.message;
   if (page.check) message.append(element("strong", {}, said(page.check)), ": ");
   // It may have lines.
-  message.append(...(page.message || "").split("\n").flatMap((line) => [said(line), "\n"]).slice(0, -1));
+  message.append(...(page.message || "").split("\n").flatMap((line) => [withEventLinks(line), "\n"]).slice(0, -1));
+  byId("overview").hidden = !page.overview;
+  byId("overview").href = page.overview || "";
+  byId("copies").hidden = copies.length === 0;
+  for (const copy of copies) {
+    byId("copies").append(`From ${seconds(copy.from[1])} s `, eventLink(copy.from[0]),
+      ` on, the page shows ${copy.name}. `);
+  }
+  byId("copies").append("Such a copy, or fork, tests what would happen. Its events are hatched, and are not part of the seed's own run.");
+  byId("decisive").hidden = decisivePoints.length < 2;
+  byId("decisive").append(...decisivePoints.flatMap((point) => [" ", eventLink(point.number)]));
   const reproduce = byId("reproduce");
   reproduce.hidden = !page.reproduce;
   reproduce.querySelector("code").textContent = plain(page.reproduce || "");
@@ -165,33 +181,57 @@ function fillDetail(point) {
     if (of.slot !== undefined) more += `, slot ${of.slot}`;
     if (of === stuck) more += ": cannot be linearized";
   }
+  if (copyAt(point.number)) more += `, only in ${copyAt(point.number).name}`;
   lines.push(element("div", { className: "note" }, said(more)));
+  if (point.sort === "arrive" && of.line) lines.push(element("div", { className: "note" }, said(of.line)));
   const chain = hasReplicas ? [...chainOf(point)].slice(1, 6) : [];
   if (chain.length > 0) {
     const words = chain.map((it) => (it.from === undefined ? it.text
       : `${laneName(it.from)}→${laneName(it.to)} ${it.kind}${slotsText(it.slots)}`));
-    lines.push(element("div", { className: "note" }, "caused by: ", said(words.join(" ← "))));
+    lines.push(element("div", { className: "note" }, "last received before it: ", said(words.join(" ← "))));
   }
   box.replaceChildren(...lines);
 }
 
-function fillEvents() {
-  const place = cursor ? firstWhere(wanted, (point) => point.number >= cursor.number) : 0;
-  const from = Math.max(0, Math.min(place - (SHOWN_EVENTS >> 1), wanted.length - SHOWN_EVENTS));
-  byId("events").replaceChildren(...wanted.slice(from, from + SHOWN_EVENTS).map((point) => {
-    const item = element("li", {},
-      element("span", { className: "when" }, whenOf(point.number, point.time) + " "), said(textOf(point)));
-    item.classList.toggle("cursor", point === cursor);
-    item.classList.toggle("violation", Boolean(page.violation) && point.number === page.violation[0]);
-    item.addEventListener("click", () => go(point));
-    return item;
-  }));
+// The points in the list. It stays in place after a click, so that a double click meets the same line.
+let listed = [];
+
+function fillEvents(staysInPlace) {
+  if (!staysInPlace) {
+    const place = cursor ? firstWhere(wanted, (point) => point.number >= cursor.number) : 0;
+    const from = Math.max(0, Math.min(place - (SHOWN_EVENTS >> 1), wanted.length - SHOWN_EVENTS));
+    listed = wanted.slice(from, from + SHOWN_EVENTS);
+    byId("events").replaceChildren(...listed.map(itemOf));
+  }
+  listed.forEach((point, at) => byId("events").children[at].classList.toggle("cursor", point === cursor));
 }
 
+function itemOf(point) {
+  const when = element("a", { className: "when", href: `#event=${point.number}` }, whenOf(point.number, point.time));
+  // The selected event shows its whole text, such as all byte ranges of `lost-sectors`.
+  const text = point.of.kind === "logs" ? textOf(point) : short(textOf(point), 240);
+  const item = element("li", {}, when, " ", said(text));
+  item.classList.toggle("violation", point === violationPoint);
+  item.classList.toggle("cited", cited.has(point.number));
+  item.classList.toggle("copy", Boolean(copyAt(point.number)));
+  item.addEventListener("click", (event) => {
+    if (event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    const top = item.getBoundingClientRect().top;
+    select(point, true);
+    reveal(point);
+    scrollBy(0, item.getBoundingClientRect().top - top);
+  });
+  return item;
+}
+
+const violationPoint = page.violation ? pointNumbered(page.violation[0]) : undefined;
+
 const HELP = [
-  ["v", "jump to the violation"], ["0", "show all included events"], ["+ -", "zoom in, zoom out (or use the wheel)"],
+  ["v", "jump to the violation"], ["0", "show all included events"], ["+ -", "zoom in, zoom out (or Ctrl and the wheel)"],
   ["← →", "previous event, next event (with Shift: ten events)"], ["a d", "pan left, pan right"],
-  ["Home End", "first event, last event"], ["/", "filter by slot"], ["Escape", "clear all filters"],
+  ["Home End", "first event, last event"], ["/", "search the events and the logs"],
+  ["Escape", "close this list, or clear all filters"],
   ["o", "switch the axis between time and event order"], ["t", "switch the theme"], ["?", "show this list"],
 ];
 

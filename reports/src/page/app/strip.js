@@ -68,6 +68,7 @@ function drawStrip() {
     const row = replicas.indexOf(span.lanes[0]);
     if (row >= 0) drawStripSpan(pen, width, span, STRIP_HEAD + row * STRIP_ROW);
   }
+  drawCopies(pen, width - RIGHT, lanesEnd - 12, (at) => stripX(at[1], width));
   drawStripFrame(pen, width, lanesEnd);
 }
 

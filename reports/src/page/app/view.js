@@ -36,7 +36,8 @@ function look(from, to) {
 }
 
 function zoom(factor, at) {
-  const centre = at === undefined ? (view.from + view.to) / 2 : at;
+  const selected = cursor ? positionOf(cursor) : NaN;
+  const centre = at ?? (view.from <= selected && selected <= view.to ? selected : (view.from + view.to) / 2);
   look(centre - (centre - view.from) * factor, centre + (view.to - centre) * factor);
 }
 
@@ -68,9 +69,19 @@ function lookAt(point, events) {
   look(Math.min(from - room, here - wide * 0.75), Math.max(to + room, here + wide * 0.25));
 }
 
-// Centres the decisive exchange, with a margin on both sides.
+// The first and the last event of the decisive exchange, and its sends, in order.
+const decisivePoints = !exchange ? [] : [...new Set(
+  [exchange.from[0], ...exchange.messages, ...cited, page.violation[0], exchange.to[0]].map(pointNumbered),
+)].filter(Boolean).sort((one, two) => one.number - two.number);
+
+// Centres the decisive exchange, with a margin on both sides. Events long before the others are left out, because
+// they would squeeze the rest.
 function lookAtExchange() {
-  const [from, to] = [position(...exchange.from), position(...exchange.to)];
+  const places = decisivePoints.map(positionOf);
+  const [violation, to] = [position(...page.violation), places[places.length - 1]];
+  const isAfterGap = (at, index) => index > 0 && at <= violation && places.length - index >= 3
+    && at < to && at - places[index - 1] > 5 * (to - at);
+  const from = places.findLast(isAfterGap) ?? places[0];
   const half = Math.max((to - from) * 0.8, view.axis === "time" ? MILLIS / 10 : 12);
   look((from + to) / 2 - half, (from + to) / 2 + half);
 }
@@ -94,6 +105,7 @@ function redraw() {
   requestAnimationFrame(() => {
     isAsked = false;
     for (const drawing of drawings) drawing();
+    saveLocationSoon();
   });
 }
 

@@ -236,6 +236,8 @@ pub enum Event<'a> {
         to: Endpoint,
         /// The encoded message.
         bytes: &'a [u8],
+        /// The number of the message's [`Self::Sent`].
+        sent: u64,
     },
     /// A fault of the plan changed its stage.
     Fault {

@@ -455,6 +455,7 @@ impl EventLogRecorder {
                 from,
                 to,
                 bytes,
+                ..
             } => {
                 let message = self.names.decode(from, to, bytes, record);
                 let (fate, cause) = (Pretty(fate), message_fault_cause(why));

@@ -1,4 +1,4 @@
-//! Records the data for the HTML report's space-time diagram: messages, replican events, faults and
+//! Records the data for the HTML report's space-time diagram: messages, replica events, faults and
 //! operations, each as a compact typed row.
 //!
 //! About the last two million rows are kept. Of older rows, only those that begin or end a span
@@ -13,7 +13,9 @@ use std::sync::Arc;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::process::{Claim, Subject};
+use synod_adapter::time::Instant;
 use synod_port::files::DiskError;
+use synod_reports::page::model::UndeliveredFate;
 
 use crate::trace::bands::{Band, BandRecorder};
 use crate::trace::event::{Event, MessageFate, Stamp};
@@ -53,6 +55,8 @@ pub enum RowKind {
         /// The event number of its send.
         sent: u64,
     },
+    /// A fault dropped the message with this event number of its send, or one copy of it.
+    Lost(u64),
     /// A replica started, with its boot number.
     Boot(Node, u64),
     /// A replica finished recovery.
@@ -103,6 +107,26 @@ pub struct Row {
     pub what: RowKind,
 }
 
+/// The event from which the rows belong to a copy of the run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CopyStart {
+    /// The copy's first event.
+    pub stamp: Stamp,
+    /// Whether an audit has made the copy to check it. Otherwise it has further faults.
+    pub is_audit: bool,
+}
+
+/// The totals of all recorded events, including those of a copy and those whose rows are discarded.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct EventCounts {
+    /// The deliveries of messages.
+    pub deliveries: u64,
+    /// The invoked operations.
+    pub operations: u64,
+    /// The faults that began or were injected.
+    pub faults: u64,
+}
+
 /// An observer that records the rows of a space-time diagram.
 #[derive(Clone)]
 pub struct SpacetimeRecorder {
@@ -116,8 +140,12 @@ pub struct SpacetimeRecorder {
     forgotten_calls: u32,
     /// The replica states after the last discarded row.
     summaries: ReplicaSummaries,
-    /// The sends of the messages that were in flight when the run ended.
+    /// The sends of the messages that were in flight when the recorded events ended.
     in_flight: BTreeSet<u64>,
+    /// The sends of the messages that were in flight when an audit's copy began.
+    in_flight_at_audit: BTreeSet<u64>,
+    copies: Vec<CopyStart>,
+    counts: EventCounts,
     /// The last ballot at which each replica's messages showed it as leader (`true`) or as
     /// candidate.
     inferred_ballots: BTreeMap<(Node, bool), BallotPair>,
@@ -149,6 +177,9 @@ impl SpacetimeRecorder {
             forgotten_calls: 0,
             summaries: ReplicaSummaries::of(subject),
             in_flight: BTreeSet::new(),
+            in_flight_at_audit: BTreeSet::new(),
+            copies: Vec::new(),
+            counts: EventCounts::default(),
             inferred_ballots: BTreeMap::new(),
             faults: BTreeMap::new(),
             names: OperationNames::new(Some(subject)),
@@ -203,17 +234,73 @@ impl SpacetimeRecorder {
         self.last
     }
 
-    /// Completes the recording with the messages that were in flight when the run ended.
-    pub fn ended(self, in_flight: BTreeSet<u64>) -> Self {
-        Self { in_flight, ..self }
+    /// Completes the recording with the messages that are `in_flight` in the run itself.
+    pub fn ended(mut self, in_flight: BTreeSet<u64>) -> Self {
+        match self.copies.iter().any(|it| it.is_audit) {
+            true => self.in_flight_at_audit = in_flight,
+            false => self.in_flight = in_flight,
+        }
+        self
     }
 
-    /// The send event numbers of the messages that were in flight when the run ended.
-    pub const fn in_flight(&self) -> &BTreeSet<u64> {
-        &self.in_flight
+    /// Notes that this recorder has followed an audit's copy, which began at `time`, after the events of `trunk`.
+    /// `in_flight` has the messages in flight at the end of the copy.
+    pub fn mark_audit(&mut self, trunk: &Self, time: Instant, in_flight: BTreeSet<u64>) {
+        let stamp = Stamp {
+            time,
+            number: trunk.last.number + 1,
+        };
+        self.copies.push(CopyStart {
+            stamp,
+            is_audit: true,
+        });
+        self.in_flight = in_flight;
+    }
+
+    /// Notes that the run has had the faults of a second-fault copy from `time` on.
+    pub fn mark_added_faults(&mut self, time: Instant) {
+        let first = self.rows().find(|row| row.stamp.time >= time);
+        let stamp = Stamp {
+            time,
+            number: first.map_or(self.last, |row| row.stamp).number,
+        };
+        self.copies.insert(
+            0,
+            CopyStart {
+                stamp,
+                is_audit: false,
+            },
+        );
+    }
+
+    /// Returns the starts of the copies, in order.
+    pub fn copies(&self) -> &[CopyStart] {
+        &self.copies
+    }
+
+    /// Returns the totals of the recorded events.
+    pub const fn counts(&self) -> EventCounts {
+        self.counts
+    }
+
+    /// Returns why the message of the event `sent` has not arrived, unless a row says that it was lost.
+    pub fn fate_of_undelivered(&self, sent: u64) -> UndeliveredFate {
+        if self.in_flight.contains(&sent) {
+            UndeliveredFate::InFlight
+        } else if self.in_flight_at_audit.contains(&sent) {
+            UndeliveredFate::InFlightAtAudit
+        } else {
+            UndeliveredFate::Discarded
+        }
     }
 
     fn push(&mut self, stamp: Stamp, what: RowKind) {
+        match what {
+            RowKind::Delivered { .. } => self.counts.deliveries += 1,
+            RowKind::Invoked(..) => self.counts.operations += 1,
+            RowKind::FaultBegins(_) | RowKind::FaultHappens(_) => self.counts.faults += 1,
+            _ => {}
+        }
         self.newest.push(Row { stamp, what });
         if self.newest.len() < CHUNK_ROWS {
             return;
@@ -315,6 +402,7 @@ impl RowKind {
             self,
             Self::Leads(..)
                 | Self::Campaigns(..)
+                | Self::Lost(_)
                 | Self::Invoked(..)
                 | Self::Returned(_)
                 | Self::Reread(..)
@@ -438,7 +526,12 @@ impl Observer for SpacetimeRecorder {
                 let text = format!("the message from {from} to {to} arrives corrupted");
                 RowKind::Effect("corruption", *node, Some(Arc::from(text)))
             }
-            // Losses, delays and duplicates show in the message's arrows.
+            Event::Befell {
+                fate: MessageFate::Lost,
+                sent,
+                ..
+            } => RowKind::Lost(*sent),
+            // Delays and duplicates show in the message's arrows.
             _ => return ControlFlow::Continue(()),
         };
         self.push(stamp, what);

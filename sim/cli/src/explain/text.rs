@@ -219,6 +219,7 @@ mod tests {
             fails_instead: None,
             needs_its_time: false,
             futures: None,
+            is_needed: false,
             without: Some(samples::plan(3)),
         }
     }
@@ -232,7 +233,11 @@ mod tests {
             cause("step: lose", None),
         ];
         let rows = needed_entries(&causes, None);
-        assert_eq!(rows[..2], ["step: kill", "  without it, the run passes"]);
+        assert_eq!(rows[0], "step: kill");
+        assert!(
+            rows[1].ends_with("too thin: the budget ran out"),
+            "{rows:?}"
+        );
         assert_eq!(
             rows[2..4],
             ["not needed: step: pause", "not needed: step: clog"]

@@ -173,7 +173,13 @@ impl<J: TestOracle> Audits<'_, J> {
 
     /// Makes a recorded run report the event log and the history of `fork`, which contain the failure.
     fn report_fork<A: Observer>(&mut self, fork: &mut World<(A, Option<Recorders>)>) {
-        let recorders = fork.observer_mut().1.take();
+        let mut recorders = fork.observer_mut().1.take();
+        if let (Some((_, (_, Some(copy)))), Some((_, (_, Some(trunk))))) =
+            (&mut recorders, &self.world.observer().1)
+        {
+            let in_flight = fork.cluster().inspector().messages_in_flight();
+            copy.mark_audit(trunk, self.world.now(), in_flight);
+        }
         self.log.stacks_in_fork = recorders
             .is_some()
             .then(|| fork.cluster_mut().thread_stacks());

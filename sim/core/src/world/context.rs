@@ -241,6 +241,7 @@ impl Context<'_> {
             from: self.endpoint(packet.from),
             to: self.endpoint(packet.to),
             bytes: &packet.bytes,
+            sent: packet.sent,
         });
     }
 

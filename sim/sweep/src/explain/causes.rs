@@ -213,7 +213,7 @@ at = "4s"
             ..Repro::default()
         };
         let mut case = TrialRunner::of(spec, repro, u64::MAX);
-        let found = test_entries(&mut case, &plan, &record);
+        let found = test_entries(&mut case, &plan, &record, None);
         let of = |what: &str| {
             let cause = found.iter().find(|cause| cause.what.contains(what));
             let cause = cause.expect(what);
@@ -223,6 +223,23 @@ at = "4s"
         assert_eq!(of("slow-disk"), (Some(true), None, true));
         assert_eq!(of("no-leader"), (Some(true), Some("expectation"), false));
         assert_eq!(of("halted"), (Some(true), None, false));
+    }
+
+    #[test]
+    fn only_a_significant_difference_makes_an_entry_needed() {
+        let of = |failed| RerunCounts {
+            failed,
+            futures: RERUNS,
+        };
+        for (with, without, is_needed) in [
+            (7, 7, false),
+            (7, 5, false),
+            (3, 0, false),
+            (5, 0, true),
+            (20, 12, true),
+        ] {
+            assert_eq!(of(with).exceeds(of(without)), is_needed, "{with} {without}");
+        }
     }
 
     #[test]

@@ -19,10 +19,11 @@ pub fn report_html(report: &JobReport, command: &str) -> Option<String> {
     Some(render(&page, &report.trace))
 }
 
-/// Renders the report beside the reproducer `file` of a failure. Its run is a repetition, which a
+/// Renders the report beside the reproducer `file` of a failure, with a link to the sweep's `overview`. Its run is a repetition, which a
 /// nondeterministic engine may pass.
-pub(crate) fn failure_html(report: &JobReport, file: &str) -> Option<String> {
+pub(crate) fn failure_html(report: &JobReport, file: &str, overview: &str) -> Option<String> {
     let mut page = report.page.clone()?;
+    page.overview = Some(format!("../../{overview}"));
     let shrunk = report.shrunk.iter().flatten().map(|it| &it.file).next();
     let flags = shrunk.or(report.repro.as_ref());
     let flags = flags.map_or(String::new(), |text| reproducer_flags(text));

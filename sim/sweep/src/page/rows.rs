@@ -95,6 +95,7 @@ impl<'a> RowCollector<'a> {
                     delivered: Vec::new(),
                     slots: *slots,
                     ballot,
+                    ..Message::default()
                 });
             }
             RowKind::Delivered { from, to, .. } => {
@@ -206,6 +207,7 @@ fn describe(what: &RowKind) -> Option<Description> {
         | RowKind::Campaigns(..)
         | RowKind::Sent { .. }
         | RowKind::Delivered { .. }
+        | RowKind::Lost(_)
         | RowKind::Invoked(..)
         | RowKind::Returned(_)
         | RowKind::Reread(..) => None,

@@ -17,15 +17,16 @@ use synod_linearizability::history::recorded::{RecordedHistory, RecordedOperatio
 use synod_reports::aliases::{CHECKS, run_name};
 use synod_reports::latency::{LatencyHistogram, LatencyPercentiles};
 use synod_reports::page::model::{
-    EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Window,
+    EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Span, SpanKind,
+    UndeliveredFate, Window,
 };
 use synod_reports::record::{RunRecord, Verdict};
-use synod_reports::table::{duration, grouped};
+use synod_reports::table::grouped;
 
 use crate::build;
 use crate::page::rows::{RowCollector, at, state};
 use crate::page::spans::spans_of;
-use crate::page::{counterexample, omitted_reads, own_operations, stall, transition};
+use crate::page::{counterexample, log_text, omitted_reads, own_operations, stall, transition};
 
 /// The number of messages and other events that fit into an HTML report.
 pub const REPORT_ROWS_MAX: usize = 24_000;
@@ -68,7 +69,7 @@ pub(crate) fn of_run(outcome: &RunOutcome, rows_max: usize) -> Option<Page> {
             .as_deref()
             .map(|it| CHECKS.shown(it).to_owned()),
         message: record.message.clone(),
-        figures: figures(record, end),
+        figures: figures(record, seen),
         end,
         violation: failed.then(|| stuck.or_else(|| named_event(seen, involved)).unwrap_or(end)),
         spans: spans_of(rows, &|row| seen.fault(row).cloned(), end),
@@ -76,6 +77,20 @@ pub(crate) fn of_run(outcome: &RunOutcome, rows_max: usize) -> Option<Page> {
         waits: waits(record, history.as_ref(), &operations),
         ..Page::default()
     };
+    page.spans.extend(seen.copies().iter().map(|copy| {
+        Span {
+            sort: SpanKind::Copy,
+            name: if copy.is_audit {
+                "an audit's copy of the run"
+            } else {
+                "a copy of the run with added faults"
+            }
+            .to_owned(),
+            from: at(copy.stamp),
+            to: end,
+            lanes: Vec::new(),
+        }
+    }));
     for band in seen.bands() {
         let (from, to) = (at(band.from), band.to.map_or(end, at));
         page.add_band(&band.subject.to_string(), &band.value, from, to);
@@ -95,6 +110,7 @@ pub(crate) fn of_run(outcome: &RunOutcome, rows_max: usize) -> Option<Page> {
     page.lanes = lanes(seen.replicas(), &clients);
     add_window(&mut page, seen, &clients, rows_max);
     add_operations(&mut page, operations, seen, &clients);
+    log_text::add_to(&mut page, &outcome.event_log);
     if let (Some(history), Some(why)) = (&history, &why) {
         page.explanation = Some(counterexample::explanation(history, why));
         transition::add_to(&mut page, history, why);
@@ -229,7 +245,20 @@ fn add_window(page: &mut Page, seen: &SpacetimeRecorder, clients: &[Client], row
     page.messages = rows.messages;
     page.happenings = rows.happenings;
     page.narrow(rows_max);
-    page.mark_in_flight(seen.in_flight());
+    let lost = BTreeSet::from_iter(seen.rows().filter_map(|row| match row.what {
+        RowKind::Lost(sent) => Some(sent),
+        _ => None,
+    }));
+    for message in page
+        .messages
+        .iter_mut()
+        .filter(|it| it.delivered.is_empty())
+    {
+        message.fate = Some(match seen.fate_of_undelivered(message.number()) {
+            UndeliveredFate::Discarded if lost.contains(&message.number()) => UndeliveredFate::Lost,
+            fate => fate,
+        });
+    }
 }
 
 /// Returns the operations whose invocation is among the retained rows.
@@ -329,17 +358,17 @@ fn note_non_linearizable(page: &mut Page, history: &RecordedHistory, why: &Expla
     }
 }
 
-fn figures(record: &RunRecord, end: EventPosition) -> Vec<(String, String)> {
-    let faults: u64 = record.faults.values().sum();
+/// Counts the recorded events. The record's own figures leave out an audit's copy, which the page shows.
+fn figures(record: &RunRecord, seen: &SpacetimeRecorder) -> Vec<(String, String)> {
+    let (counts, end) = (seen.counts(), seen.last());
     [
         ("digest", record.digest.clone()),
         ("build", build::identity().to_owned()),
-        ("simulated", duration(record.virtual_seconds)),
-        // `record.events` counts the simulator's steps, each of which can log several events.
+        ("simulated", format!("{} s", end.time)),
         ("events", format!("#0 to #{}", end.number)),
-        ("messages delivered", grouped(record.messages_delivered)),
-        ("client operations", grouped(record.client_operations)),
-        ("faults that took effect", grouped(faults)),
+        ("messages delivered", grouped(counts.deliveries)),
+        ("client operations", grouped(counts.operations)),
+        ("faults injected", grouped(counts.faults)),
     ]
     .map(|(name, value)| (name.to_owned(), value))
     .to_vec()
@@ -388,7 +417,7 @@ mod tests {
     fn storm(seed: u64, bug: Option<&str>) -> RunOutcome {
         run(&RunSpec {
             bug: bug.map(str::to_owned),
-            record: Recording::Page,
+            record: Recording::Everything,
             ..RunSpec::new(&Synod, samples::storm(seed))
         })
     }
@@ -418,9 +447,7 @@ mod tests {
             message.delivered.iter().any(|arrived| *arrived < sent)
         });
         assert_eq!(backwards, None);
-        let leads = |span: &&synod_reports::page::model::Span| {
-            span.sort == synod_reports::page::model::SpanKind::Leads
-        };
+        let leads = |span: &&Span| span.sort == SpanKind::Leads;
         assert!(page.spans.iter().filter(leads).count() > 0);
         assert!(
             page.waits
@@ -465,7 +492,7 @@ mod tests {
     fn window_starts_with_the_replica_states_at_that_event() {
         let outcome = storm(0, None);
         let (whole, part) = (page(&outcome, usize::MAX), page(&outcome, 500));
-        assert!(part.messages.len() + part.happenings.len() - part.in_flight().len() <= 500);
+        assert!(part.messages.len() + part.happenings.len() <= 501);
         assert!(part.window.before > 0 && part.window.from > whole.window.from);
         let mut states = whole.states.clone();
         for one in whole

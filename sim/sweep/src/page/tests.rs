@@ -8,6 +8,7 @@ use synod_check::trace::event_log::Line;
 use synod_core::known_names::names;
 use synod_core::run::{Recording, RunOutcome, RunSpec, run};
 use synod_reports::page::model::Page;
+use synod_reports::page::model::UndeliveredFate;
 use synod_reports::page::perfetto::perfetto;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
@@ -76,10 +77,10 @@ fn arrows_agree_with_the_event_log() {
             if logs(sent.number + 1, " is dropped by ") {
                 losses += 1;
                 assert_eq!(message.delivered, [], "{place}");
-                assert!(!page.in_flight().contains(&sent.number), "{place}");
+                assert_eq!(message.fate, Some(UndeliveredFate::Lost), "{place}");
             } else if message.delivered.is_empty() && to.starts_with('c') {
                 // Clients never crash, so only the end of the run can prevent this delivery.
-                assert!(page.in_flight().contains(&sent.number), "{place}");
+                assert_eq!(message.fate, Some(UndeliveredFate::InFlight), "{place}");
             }
             for at in &message.delivered {
                 arrows += 1;
@@ -130,9 +131,10 @@ expect = { value = { key = "other", is = "never" }, within = "1s" }
     for seed in 0..10 {
         let page = page(&recorded(unmet, seed), usize::MAX);
         let undelivered = page.messages.iter().filter(|it| it.delivered.is_empty());
-        let undelivered: BTreeSet<u64> = undelivered.map(|it| it.number()).collect();
-        assert!(page.failed && !undelivered.is_empty(), "seed {seed}");
-        assert_eq!(undelivered, page.in_flight(), "seed {seed}");
+        let mut fates = Vec::from_iter(undelivered.map(|it| it.fate));
+        fates.dedup();
+        assert!(page.failed, "seed {seed}");
+        assert_eq!(fates, [Some(UndeliveredFate::InFlight)], "seed {seed}");
         assert!(!perfetto(&page).contains("(lost)"), "seed {seed}");
     }
 }

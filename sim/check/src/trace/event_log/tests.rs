@@ -125,6 +125,7 @@ fn message_faults_carry_their_fate_cause_and_message_type() {
         ] {
             let cause = "network.loss";
             let event = Event::Befell {
+                sent: 0,
                 fate,
                 why: cause,
                 from,

@@ -157,6 +157,9 @@ impl<'a, J: TestOracle> SecondFaultAudit<'a, J> {
             effects: outcome.effects,
             ..run.into_outcome(&spec)
         };
+        if let Some(rows) = &mut outcome.spacetime {
+            rows.mark_added_faults(copy.extension.from);
+        }
         if outcome.record.verdict.is_failure() {
             outcome.exposure = Some(Exposure {
                 plan: spec.plan,
