@@ -63,8 +63,8 @@ fn is_same(earlier: &Failure, failure: &Failure) -> bool {
 }
 
 impl BaselineComparison {
-    /// Compares `summary` with `baseline`.
-    pub fn of(baseline: &Summary, summary: &Summary) -> Self {
+    /// Compares `summary` with `baseline`. Its runs say nothing about the `disabled` checks.
+    pub fn of(baseline: &Summary, summary: &Summary, disabled: &[&str]) -> Self {
         let (earlier, failures) = (&baseline.failures, &summary.failures);
         let new = failures
             .iter()
@@ -75,7 +75,7 @@ impl BaselineComparison {
         Self {
             new: new.map(|it| it.fingerprint.clone()).collect(),
             absent: absent
-                .map(|it| AbsentFailure::of(it, baseline, summary))
+                .map(|it| AbsentFailure::of(it, baseline, summary, disabled))
                 .collect(),
         }
     }
@@ -90,16 +90,16 @@ impl BaselineComparison {
 }
 
 impl AbsentFailure {
-    fn of(failure: &Failure, baseline: &Summary, summary: &Summary) -> Self {
+    fn of(failure: &Failure, baseline: &Summary, summary: &Summary, disabled: &[&str]) -> Self {
         let (mut baseline_runs, mut runs, mut chance) = (0, 0, 1.0);
         for (scenario, earlier) in &baseline.scenarios {
             let Some(&failed) = earlier.failures.get(&failure.fingerprint) else {
                 continue;
             };
-            // A disabled check shows nothing. Assertions, panics and expectations are not counted.
-            let is_counted = earlier.checks.contains_key(&failure.check);
-            let now = summary.scenarios.get(scenario);
-            let now = now.filter(|it| !is_counted || it.checks.contains_key(&failure.check));
+            let now = summary
+                .scenarios
+                .get(scenario)
+                .filter(|_| !disabled.contains(&&*failure.check));
             let clean = now.map_or(0, |it| it.runs.saturating_sub(it.failures.values().sum()));
             chance *= fisher((failed, earlier.runs), (0, clean));
             (baseline_runs, runs) = (baseline_runs + earlier.runs, runs + clean);
@@ -181,7 +181,7 @@ mod tests {
         let (baseline, mut now) = (sweep("s", 9, &["a", "b"]), sweep("s", 9, &["a", "c", "d"]));
         now.failures[1].identity.former_fingerprint =
             Some(baseline.failures[1].fingerprint.clone());
-        let found = BaselineComparison::of(&baseline, &now);
+        let found = BaselineComparison::of(&baseline, &now, &[]);
         assert_eq!(found.new, [now.failures[2].fingerprint.clone()]);
         assert_eq!(found.absent, []);
     }
@@ -189,22 +189,19 @@ mod tests {
     #[test]
     fn a_failure_is_gone_only_after_enough_runs_that_could_have_shown_it() {
         let status = |failed: usize, now: Summary| {
-            BaselineComparison::of(&sweep("s", 20, &vec!["agreement"; failed]), &now).absent[0]
+            BaselineComparison::of(&sweep("s", 20, &vec!["agreement"; failed]), &now, &[]).absent[0]
                 .status
         };
-        assert_eq!(status(1, sweep("s", 300, &[])), FailureStatus::NotSeen);
-        assert_eq!(status(1, sweep("s", 400, &[])), FailureStatus::Gone);
+        assert_eq!(status(1, sweep("s", 379, &[])), FailureStatus::NotSeen);
+        assert_eq!(status(1, sweep("s", 380, &[])), FailureStatus::Gone);
         assert_eq!(status(5, sweep("s", 20, &[])), FailureStatus::Gone);
         assert_eq!(
             status(5, sweep("s", 20, &["early"; 18])),
             FailureStatus::NotSeen
         );
         assert_eq!(status(5, sweep("other", 400, &[])), FailureStatus::NotSeen);
-        let mut unchecked = sweep("s", 400, &[]);
-        unchecked
-            .scenarios
-            .values_mut()
-            .for_each(|it| it.checks.clear());
-        assert_eq!(status(5, unchecked), FailureStatus::NotSeen);
+        let unchecked =
+            BaselineComparison::of(&sweep("s", 20, &["a"; 5]), &sweep("s", 400, &[]), &["a"]);
+        assert_eq!(unchecked.absent[0].status, FailureStatus::NotSeen);
     }
 }

@@ -33,7 +33,9 @@ pub fn fisher((hits, runs): (u64, u64), (other_hits, other_runs): (u64, u64)) ->
     let share = |own| {
         ln_choose(runs, own) + ln_choose(other_runs, all - own) - ln_choose(runs + other_runs, all)
     };
-    (hits..=all.min(runs)).map(|own| share(own).exp()).sum()
+    let sum: f64 = (hits..=all.min(runs)).map(|own| share(own).exp()).sum();
+    // Small samples give exactly one in twenty, which must not depend on rounding errors.
+    (sum * 1e9).round() / 1e9
 }
 
 /// Returns the number of runs that contain a hit with probability 1/2: `ln 2 / -ln(1 - rate)`, and

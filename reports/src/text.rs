@@ -412,6 +412,7 @@ pub(crate) mod tests {
             "3 runs of the default suite, seeds 0..3: 2 pass, 1 safety
   safety `linearizability` in 1 run, first safety/stale-read seed 1 [{}]
     key \"x\": read <2> & found 1
+    only a symptom is known, so this fingerprint may cover several bugs
   300 events and 30 client operations in 0.500 s of CPU, 360 seeds per CPU minute; 0 runs \
              repeated, 0 nondeterministic; digest {}
   verdict: failed

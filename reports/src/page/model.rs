@@ -378,7 +378,7 @@ mod tests {
             ..Page::default()
         };
         let json = serde_json::to_string(&page).expect("plain data");
-        assert_contains(&json, "[1,2,3,[4,40],[[5,50],[9,90]],[6,7],0]");
+        assert_contains(&json, "[1,2,3,[4,40],[[5,50],[9,90]],[6,7],0,null,null]");
         let back: Page = serde_json::from_str(&json).expect("the JSON is valid");
         assert_eq!(back, page);
     }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use synod_core::run::{checks, is_check_enabled};
 use synod_reports::baseline::BaselineComparison;
 use synod_reports::summary::{ResourceUsage, Summary};
 use synod_sweep::result_folder::{self, RunInfo, read_info};
@@ -18,7 +19,11 @@ pub(crate) struct BaselineOption {
 }
 
 /// The results of an earlier sweep.
-pub(crate) struct Baseline(Summary);
+pub(crate) struct Baseline {
+    summary: Summary,
+    /// The checks that the later sweep has turned off.
+    disabled: Vec<&'static str>,
+}
 
 impl BaselineOption {
     /// Returns the files that [`Self::read`] reads.
@@ -53,14 +58,19 @@ impl Baseline {
         for line in results(folder, &earlier)? {
             tally.add(&line?.1);
         }
-        Ok(Self(tally.finish(
-            &earlier.demands,
-            ResourceUsage::default(),
-            false,
-        )))
+        let (scope, only) = (
+            info.settings.checks.unwrap_or_default(),
+            &info.settings.only,
+        );
+        Ok(Self {
+            summary: tally.finish(&earlier.demands, ResourceUsage::default(), false),
+            disabled: checks()
+                .filter(|it| !is_check_enabled(it, scope, only))
+                .collect(),
+        })
     }
 
     pub fn compare(&self, summary: &Summary) -> BaselineComparison {
-        BaselineComparison::of(&self.0, summary)
+        BaselineComparison::of(&self.summary, summary, &self.disabled)
     }
 }

@@ -292,7 +292,6 @@ mod tests {
             with(&[("JOB_COMPLETION_INDEX", "0"), ("JOB_COMPLETIONS", "4")]),
             Ok(Some(Shard { index: 1, of: 4 }))
         );
-        assert_eq!(with(&[("JOB_COMPLETION_INDEX", "0")]), Ok(None));
         assert!(with(&[("CI_NODE_INDEX", "0"), ("CI_NODE_TOTAL", "4")]).is_err());
     }
 

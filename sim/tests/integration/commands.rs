@@ -13,6 +13,7 @@ mod walkthroughs;
 const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
 const MEMBERSHIP_GUIDE: &str = "sim/docs/guides/membership-and-upgrades.md";
 const FAILURE_GUIDE: &str = "sim/docs/guides/reading-a-failure.md";
+const TRIAGE_GUIDE: &str = "sim/docs/guides/triage.md";
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -221,7 +222,7 @@ fn scenario_examples_load_without_warnings_and_pass() {
 #[test]
 fn known_failures_example_is_accepted() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let guide = read(FAILURE_GUIDE);
+    let guide = read(TRIAGE_GUIDE);
     let [example] = code_blocks(&guide, "toml")[..] else {
         panic!("the guide must have exactly one TOML example");
     };

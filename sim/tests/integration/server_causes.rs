@@ -80,7 +80,7 @@ impl Project {
             .args(["-O1", "-o", "demo", "demo.c"])
             .current_dir(&project.0);
         assert!(compiler.status().is_ok_and(|it| it.success()));
-        let put = "cluster.replicas = 1\nworkload.operations = 0\n[[step]]\n\
+        let put = "cluster.replicas = 1\nworkload.keys = 1\nworkload.mix = { get = 1, put = 1 }\n[[step]]\n\
                    invoke = { client = 'c1', op = 'put', key = 'x', value = '1' }";
         let kill = "[[step]]\nhold = '100ms'\nkill = 'r1'\n[[step]]\nsleep = '1s'";
         for defect in ["key-fault", "log-fault", "abort", "key", "log"] {
@@ -182,7 +182,7 @@ fn a_former_fingerprint_matches_unless_it_covers_two_causes() {
         );
     };
     // This is the fingerprint that 0.1.5 gives both usage texts.
-    entry("'FORMER'");
+    entry("'last-quorum-audit-78c016b7'");
     let output = project.sweep("key.toml --seeds 0..1 --known known.toml --out one", 0);
     let key = project.column("one", "fingerprint").remove(0);
     assert_has(

@@ -130,7 +130,7 @@ fn a_refusal_that_the_server_outlives_does_not_excuse_its_exit() {
             "unexplained-halt",
             "`inotify_init`",
             "has no /proc/swaps",
-            "last error line is: error: Function",
+            "status 38: error: Function",
         ] {
             assert!(result.stdout.contains(part), "{part}: {}", result.stdout);
         }
@@ -146,7 +146,7 @@ fn a_refusal_in_a_crash_handler_does_not_excuse_the_crash() {
     let folder = server(&SERVER.replace("SECOND_BOOT", &format!("({crash})")), "");
     let result = run(folder.path(), SWEEP);
     assert_eq!(result.status, Some(1), "{}", result.stderr);
-    for part in ["died of SIGABRT", "after SIGSEGV at address 0x8,"] {
+    for part in ["died of SIGABRT: SIGSEGV (at ", "Perl_"] {
         assert!(result.stdout.contains(part), "{part}: {}", result.stdout);
     }
 }

@@ -95,10 +95,10 @@ fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
 
         let both = sweep(&released);
         assert_eq!(both.status, Some(0));
-        let replacement = format!("fingerprint = {own:?} and scenarios = [\"s-1\"]");
+        let replacement = format!("{own:?} for the symptom in s-1");
         assert!(both.stderr.contains(&replacement), "{}", both.stderr);
         for entry in [
-            replacement.replace(" and ", "\n"),
+            format!("fingerprint = {own:?}\nscenarios = ['s-1']"),
             format!("fingerprint = {own:?}"),
             format!("{released}\nscenarios = ['s-1']"),
         ] {
@@ -108,7 +108,13 @@ fn each_scenario_has_its_own_failure_and_a_released_entry_is_ambiguous() {
                 "{}",
                 one.stdout
             );
-            assert!(!one.stderr.contains("ambiguous"), "{}", one.stderr);
+            let is_former = entry.starts_with(&released);
+            assert_eq!(
+                one.stderr.contains("Replace it"),
+                is_former,
+                "{}",
+                one.stderr
+            );
         }
     }
 }

@@ -45,7 +45,7 @@ const READ: u16 = u16::MAX;
 #[track_caller]
 fn assert_same_fingerprint(check: &str, reason: &FailureReason, released: &str) {
     assert_eq!(
-        reason.fingerprint(check),
+        reason.former_fingerprint(check, None),
         fingerprint(check, released),
         "{reason}"
     );

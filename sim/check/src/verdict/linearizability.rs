@@ -61,9 +61,19 @@ mod tests {
         ] {
             let check = result.check;
             assert_eq!(
-                result.reason.fingerprint(check),
+                result.reason.former_fingerprint(check, None),
                 fingerprint(check, released)
             );
         }
+    }
+
+    #[test]
+    fn the_name_of_the_key_is_no_part_of_the_fingerprint() {
+        let of = |key: &[u8]| {
+            not_linearizable(key, None)
+                .reason
+                .fingerprint(LINEARIZABILITY)
+        };
+        assert_eq!(of(b"progress"), of(b"k7"));
     }
 }

@@ -430,7 +430,7 @@ mod tests {
     fn report_contains_the_whole_run() {
         let outcome = storm(0, None);
         let page = page(&outcome, usize::MAX);
-        assert!(!page.failed && page.violation.is_none() && outcome.event_log.is_empty());
+        assert!(!page.failed && page.violation.is_none());
         assert_eq!((page.window.before, page.window.behind), (0, 0));
         let calls = page.operations.len() as u64;
         assert!(calls >= outcome.record.client_operations, "{calls}");

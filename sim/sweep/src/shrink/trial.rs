@@ -7,6 +7,7 @@ use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, LAST_QUORUM_AUDI
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::Exposure;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_reports::tally::failure_of;
 use synod_scenario::plan::EffectKey;
 
 /// The failure that a candidate must reproduce.
@@ -46,7 +47,9 @@ pub fn target_failure(record: &RunRecord, trace: &TypedTrace) -> Option<TargetFa
     let check = record.check.clone().filter(|_| class.is_failure())?;
     let details = trace.involved(record).details;
     let site = match check.as_str() {
-        _ if details.cause.is_some() => details.cause.map(|it| it.fingerprint(false)),
+        _ if record.identity.cause.is_some() => {
+            Some(failure_of(record).general_fingerprint().to_owned())
+        }
         EXPECTATION => details.expectation,
         FENCING_AUDIT | LAST_QUORUM_AUDIT if class == Verdict::Safety => details.inner_check,
         _ => details.site,

@@ -10,6 +10,7 @@ use synod_check::trace::event_record::EventKind;
 use synod_check::verdict::RunFailure;
 use synod_core::run::{RunOutcome, RunSpec};
 use synod_reports::FailureDetails;
+use synod_reports::fingerprint::{CauseKind, FailureCause};
 use synod_reports::junit::ReplayCommand;
 use synod_reports::overview::{Overview, RunSeries};
 use synod_scenario::plan::Plan;
@@ -20,7 +21,7 @@ use synod_sweep::scenario_source::SourceError;
 use synod_sweep::settings::{Artifacts, Settings, Target};
 use synod_sweep::source::{LoadedPlan, PlanSource, ReproMetadata};
 use synod_sweep::test_support::{NullListener, execution_options, info};
-use synod_sweep::{coordinator, duplicates, report_html, scenario_source};
+use synod_sweep::{coordinator, report_html, scenario_source};
 
 use crate::gdb::AttachPoint;
 
@@ -57,10 +58,14 @@ impl PlanSource for Reworded {
         }
         if let Some(failure) = &outcome.trace.failure {
             let (check, message) = (record.check(), record.message());
-            // An old result folder must give the same details.
+            // An old result folder must give the same details, apart from those that it never had.
             assert_eq!(
                 FailureDetails::of_message(check, message),
-                failure.details.clone()
+                FailureDetails {
+                    cause: None,
+                    anomaly: None,
+                    ..failure.details.clone()
+                }
             );
             record.message = Some("reworded".to_owned());
         }
@@ -198,7 +203,9 @@ fn the_page_of_a_run_opens_at_the_cited_event() {
 #[test]
 fn a_result_folder_groups_and_names_its_failures() {
     const EXIT: &str = "the server died of SIGABRT";
-    let exit = FailureReason::text(EXIT).with_detail(|details| &mut details.fatal_line, EXIT);
+    let exit = FailureReason::text(EXIT)
+        .with_detail(|details| &mut details.fatal_line, EXIT)
+        .with_cause(FailureCause::new(CauseKind::Exit, EXIT));
     let name =
         FailureReason::text("\"sorted\"").with_detail(|details| &mut details.assertion, "sorted");
     let (mut source, temp) = Reworded::short("");
@@ -213,9 +220,9 @@ fn a_result_folder_groups_and_names_its_failures() {
     let folder = &mut synod_sweep::test_support::create_folder(path, &info);
     let here = &mut Executor::Here(&mut source);
     let summary = coordinator::sweep(&info, options, here, folder, &mut NullListener).summary;
-    assert_eq!(duplicates(path, summary.failures.iter()).len(), 1);
-    let title = &crate::triage::issues(path, None).unwrap()[1].title;
-    assert_eq!(*title, format!("progress: {EXIT}"));
+    assert_eq!(summary.failures[0].count, 2);
+    let title = &crate::triage::issues(path, None).unwrap()[0].title;
+    assert_eq!(*title, format!("{EXIT} (unexplained-halt)"));
     let series = RunSeries::default();
     let overview = Overview::new(&summary, &series, "");
     write_page(folder.output(), &info, overview, &ReplayCommand::default()).unwrap();
