@@ -18,6 +18,8 @@ WALK = """() => {
   });
 }"""
 ENTRY = re.compile(r"(\d+\.\d{6}) s #(\d+) (.*)", re.DOTALL)
+# The distance from the violation up to which a report has the contents of messages.
+CONTENT_EVENTS = 2_000
 
 
 def agrees(report: Report, *, copy: str | None) -> None:
@@ -44,7 +46,7 @@ def figures(report: Report, log: list[dict[str, Any]]) -> None:
         "events": f"#0 to #{log[-1]['number']}",
         "messages delivered": count(r"^\w+ receives from "),
         "client operations": count(r"^\w+ invokes "),
-        "faults injected": count(r" (begins|is injected)$"),
+        "faults injected": count(r"^(?!an observation ).* (begins|is injected)$"),
     }
     shown = dict(zip(names, values, strict=True))
     report.equal("the figures", {name: shown[name] for name in expected}, expected)
@@ -60,7 +62,9 @@ def events(report: Report, log: list[dict[str, Any]], copy: str | None) -> None:
         if re.match(r"\w+ sends to ", text):
             sends += 1
             lost += detail.count(", which is lost")
-            report.check(f"{text} is {line['text']}", text.startswith(line["text"][:200]))
+            is_near = abs(int(number) - report.data["violation"][0]) <= CONTENT_EVENTS
+            start = line["text"][:200] if is_near else line["text"].split(":")[0]
+            report.check(f"{text} starts with {start}", text.startswith(start))
         elif re.match(r"\w+ receives ", text):
             ends = text.replace(" again", "").split(":")[0]
             report.equal(f"the ends of #{number}", ends, line["text"].split(":")[0])

@@ -36,7 +36,7 @@ COMPARED = {
     "stale-read": ("--bug commit-over-hole --only linearizability", "not linearizable", None),
     "outage": ("--bug accepted-before-fsync --checks client", "after a power loss", "an audit"),
     "fencing": ("--bug promise-before-fsync --checks client", "lower ballot", "an audit"),
-    "second-fault": ("--bug COPYBUG", "in a copy of the run", "added faults"),
+    "second-fault": ("--bug phase1-picks-arbitrary-value", "in a copy of the run", "added faults"),
 }
 # The exclusive limit on the size of a report: `synod_reports::page::html::BYTES_MAX`.
 BYTES_MAX = 3_000_000

@@ -66,7 +66,8 @@ def check_failures(page: Page, summary: dict[str, Any], folder: Path) -> None:
             require("the shrunk run", [it for it in steps.splitlines() if it in needed], needed)
         command = shlex.split(card.locator(".command").inner_text(), comments=True)
         require(str(command), command[-1].endswith("shrunk.toml"), shrunk.exists())
-        require("a file to replay", (folder / command[-1]).is_file(), True)
+        file = Path(command[-1].replace("${REPORT?}", str(folder)))
+        require("a file to replay", file.is_file(), True)
         report = (shrunk.parent / "report.html").read_text(encoding="utf-8")
         require("the report's link to this page", '"overview":"../../index.html"' in report, True)
         for link in card.locator("a").all():

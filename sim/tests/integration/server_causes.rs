@@ -182,7 +182,7 @@ fn a_former_fingerprint_matches_unless_it_covers_two_causes() {
         );
     };
     // This is the fingerprint that 0.1.5 gives both usage texts.
-    entry("'last-quorum-audit-78c016b7'");
+    entry("'unexplained-halt-d0cd7538'");
     let output = project.sweep("key.toml --seeds 0..1 --known known.toml --out one", 0);
     let key = project.column("one", "fingerprint").remove(0);
     assert_has(

@@ -22,8 +22,9 @@ function go(point) {
 
 function walk(steps) {
   if (wanted.length === 0) return;
-  const here = cursor ? firstWhere(wanted, (point) => point.number >= cursor.number) : -1;
-  const isHere = here >= 0 && wanted[here] === cursor;
+  const isHere = Boolean(cursor) && wanted[cursor.rank] === cursor;
+  const next = cursor ? firstWhere(wanted, (point) => point.number >= cursor.number) : -1;
+  const here = isHere ? cursor.rank : next;
   const to = isHere || steps < 0 ? here + steps : here + steps - (cursor ? 1 : 0);
   go(wanted[Math.min(Math.max(0, to), wanted.length - 1)]);
 }
