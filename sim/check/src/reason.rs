@@ -204,7 +204,8 @@ impl FailureReason {
     pub(crate) fn former_fingerprint(&self, check: &str, note: Option<String>) -> String {
         let identity = self.identity(Release::Former);
         // A note after a bare sentence hid the sentence's source location from the hash.
-        let note = note.filter(|_| identity == self.to_string());
+        let sentence = self.to_string();
+        let note = note.filter(|_| identity == sentence);
         fingerprint(check, &with_note(identity, note))
     }
 
