@@ -44,6 +44,8 @@ pub struct SweepDescription<'a> {
     pub build: &'a str,
     /// The sweep's run options, with a leading space, to append to a replay command.
     pub options: &'a str,
+    /// The name of the tested engine, unless that is the built-in default.
+    pub engine: Option<&'a str>,
     /// The commit of the tested program.
     pub tested_commit: Option<&'a str>,
     /// The URL of the CI run.
@@ -120,7 +122,9 @@ impl Issue {
             ..
         } = failure;
         let (marker, program) = (marker_of(fingerprint), sweep.program);
-        let mut body = format!("<!-- {marker} -->\n") + &introduction(failure, evidence, sweep);
+        let mut body = format!("<!-- {marker} -->\n");
+        body.extend(sweep.engine.map(tracker::engine_marker));
+        body += &introduction(failure, evidence, sweep);
         // A truncated command or reproducer would describe a different run, so each is whole or absent.
         let mut add_whole = |section: String, what: &str, file: &str| {
             // All notes must still fit.

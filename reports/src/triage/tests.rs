@@ -19,6 +19,7 @@ fn issue_of(text: &str, shrunk: &str) -> Issue {
         runs: 3,
         build: text,
         options: text,
+        engine: Some(text),
         tested_commit: Some(text),
         ci_run: Some(text),
     };
@@ -38,6 +39,7 @@ fn an_issue_has_its_origin_events_and_commands() {
         runs: 3,
         build: "synod 1, commit abc",
         options: " --checks client",
+        engine: None,
         tested_commit: Some("1a2b"),
         ci_run: Some("https://ci.example/runs/7"),
     };
@@ -132,4 +134,14 @@ fn a_closed_issue_is_reopened_and_a_former_marker_serves_one_cause() {
         r#"{"action":"none","number":4,"updated_body":"x synod-fingerprint: c-1 y"}"#
     );
     assert_eq!(update("d-1"), r#"{"action":"create"}"#);
+}
+
+#[test]
+fn an_issue_of_another_engine_does_not_count() {
+    let (own, mut other) = (issue_of("nats", ""), issue_of("valkey", ""));
+    other.marker.clone_from(&own.marker);
+    let filed = serde_json::json!([{"number": 1, "state": "OPEN", "body": own.body}]);
+    let mut filed: Vec<FiledIssue> = serde_json::from_value(filed).unwrap();
+    assert_eq!(update_for(&own, &mut filed).number, Some(1));
+    assert_eq!(update_for(&other, &mut filed).action, TrackerAction::Create);
 }

@@ -46,15 +46,35 @@ pub struct TrackerUpdate {
     pub updated_body: Option<String>,
 }
 
+const ENGINE_MARKER: &str = "<!-- synod-engine: ";
+/// The most characters of an engine's name in its marker.
+const ENGINE_MAX: usize = 100;
+
+/// Returns the line that keeps the issues of two engines apart, because their symptoms have the same fingerprints.
+pub(super) fn engine_marker(engine: &str) -> String {
+    let plain = |it: char| if it.is_alphanumeric() { it } else { '_' };
+    let name = String::from_iter(engine.chars().take(ENGINE_MAX).map(plain));
+    format!("{ENGINE_MARKER}{name} -->\n")
+}
+
+fn engine_of(body: &str) -> Option<&str> {
+    body.split_once(ENGINE_MARKER)?.1.split(' ').next()
+}
+
 /// Returns the change for `issue`. A former marker may cover several causes, so the first of them replaces it in
 /// `filed`.
 pub fn update_for(issue: &Issue, filed: &mut [FiledIssue]) -> TrackerUpdate {
+    let is_of_other_engine = |body: &str| {
+        let engines = engine_of(body).zip(engine_of(&issue.body));
+        engines.is_some_and(|(theirs, own)| theirs != own)
+    };
     let mut markers = [&issue.marker].into_iter().chain(&issue.former_markers);
     let found = markers.find_map(|marker| {
-        let having = filed
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| it.body.as_ref().is_some_and(|it| it.contains(marker)));
+        let having = filed.iter().enumerate().filter(|(_, it)| {
+            it.body
+                .as_ref()
+                .is_some_and(|it| it.contains(marker) && !is_of_other_engine(it))
+        });
         let (index, _) = having.max_by_key(|(_, it)| (!it.is_closed(), it.number))?;
         Some((index, marker))
     });

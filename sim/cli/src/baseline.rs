@@ -6,6 +6,7 @@ use clap::Args;
 use synod_core::run::{checks, is_check_enabled};
 use synod_reports::baseline::BaselineComparison;
 use synod_reports::summary::{ResourceUsage, Summary};
+use synod_sweep::merge::count_runs;
 use synod_sweep::result_folder::{self, RunInfo, read_info};
 use synod_sweep::results::results;
 
@@ -43,9 +44,8 @@ impl BaselineOption {
 impl Baseline {
     fn read(folder: &Path, info: &RunInfo) -> Result<Self, CommandError> {
         let earlier = read_info(folder)?;
-        let engine = |it: &RunInfo| it.settings.subject.clone().or(it.origin.engine.clone());
-        if engine(&earlier) != engine(info) {
-            let name = |it| engine(it).unwrap_or_else(|| "the default engine".to_owned());
+        if earlier.engine() != info.engine() {
+            let name = |it: &RunInfo| it.engine().unwrap_or("the default engine").to_owned();
             return Err(CommandError::usage(format!(
                 "--baseline {} is a sweep of {}, and not of {}",
                 folder.display(),
@@ -53,6 +53,7 @@ impl Baseline {
                 name(info)
             )));
         }
+        count_runs(folder, &earlier).map_err(CommandError::usage)?;
         // A sweep that was killed has no summary.
         let mut tally = earlier.tally();
         for line in results(folder, &earlier)? {

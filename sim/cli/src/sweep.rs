@@ -291,7 +291,11 @@ fn begin(invocation: &Invocation, arguments: &SweepArgs) -> Result<PreparedSweep
     info.bundle = arguments.bundle;
     let variable = |name: &str| std::env::var(name).ok().filter(|it| !it.is_empty());
     let detected = || command::installed().and_then(|_| provenance::tested_commit(variable));
-    info.origin.tested_commit = arguments.tested_commit.clone().or_else(detected);
+    info.origin.tested_commit = arguments
+        .tested_commit
+        .clone()
+        .filter(|it| !it.is_empty())
+        .or_else(detected);
     info.origin.ci_run = provenance::ci_run(variable);
     info.max_fail = arguments.max_fail.or(profile.max_fail());
     info.time = arguments.time.or(profile.time());

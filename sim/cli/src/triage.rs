@@ -6,14 +6,15 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use synod_reports::command;
 use synod_reports::correlation::CorrelationTally;
-use synod_reports::summary::{Failure, ResourceUsage};
+use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::triage::{
     FailureEvidence, FiledIssue, Issue, SweepDescription, TrackerAction, update_for,
 };
 use synod_scenario::reproducer_flags;
+use synod_sweep::merge::count_runs;
 use synod_sweep::outputs::{OutputFolder, OutputGuard};
 use synod_sweep::result_folder::{
-    self, EVENT_LOG_FILES, FAILURE_SUMMARY_FILE, REPRO_FILE, SHRUNK_FILE, failure_folder,
+    self, EVENT_LOG_FILES, FAILURE_SUMMARY_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE, failure_folder,
     read_info, read_summary, stored_fingerprint,
 };
 use synod_sweep::results::results;
@@ -23,7 +24,7 @@ use crate::baseline::{Baseline, BaselineOption};
 use crate::exit;
 use crate::options::{Format, json_document};
 use crate::run_selector::flags_for;
-use crate::terminal::{CommandError, print, print_stderr, program_of_sweep, shell_quote};
+use crate::terminal::{CommandError, print, print_stderr, program_of_sweep, shell_quote, warn};
 
 /// The last lines of the event log that stand in for the failure summary, which releases up to 0.1.5 did not keep.
 const LAST_EVENTS: usize = 40;
@@ -62,7 +63,11 @@ pub struct TriageArgs {
 
 /// Runs `synod triage` and returns the exit status.
 pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8, CommandError> {
-    let baseline = arguments.baseline.read(&read_info(&arguments.folder)?)?;
+    let info = read_info(&arguments.folder)?;
+    count_runs(&arguments.folder, &info).map_err(CommandError::usage)?;
+    let omissions = omissions(&info, read_summary(&arguments.folder)?);
+    omissions.iter().for_each(|it| warn(it));
+    let baseline = arguments.baseline.read(&info)?;
     let mut issues = issues(&arguments.folder, baseline)?;
     if let Some(file) = &arguments.filed {
         let mut filed = read_filed(file)?;
@@ -78,15 +83,18 @@ pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8,
         write(&folder, &present).map_err(CommandError::unwritten(out))?;
     }
     match arguments.format {
-        Format::Human if issues.is_empty() => print("nothing failed\n"),
+        Format::Human if issues.is_empty() && omissions.is_empty() => print("nothing failed\n"),
         Format::Human => {
             for issue in &issues {
                 print(&issue.to_markdown());
+                let fingerprint = &issue.fingerprint;
                 match issue.update.as_ref().map(|it| (it.action, it.number)) {
                     Some((TrackerAction::Reopen, Some(number))) => {
-                        print_stderr(&format!("Reopen issue {number}."))
+                        print_stderr(&format!("Reopen issue {number} for {fingerprint}."))
                     }
-                    Some((_, Some(number))) => print_stderr(&format!("Filed as issue {number}.")),
+                    Some((_, Some(number))) => {
+                        print_stderr(&format!("{fingerprint} is filed as issue {number}."))
+                    }
                     _ => {}
                 }
             }
@@ -97,6 +105,23 @@ pub(crate) fn run(invocation: &Invocation, arguments: &TriageArgs) -> Result<u8,
             .for_each(|issue| print(&json_document(issue, Format::Jsonl))),
     }
     Ok(exit::PASSED)
+}
+
+/// Returns the reasons why the issues may not cover all that fails.
+fn omissions(info: &RunInfo, summary: Option<Summary>) -> Vec<String> {
+    let mut reasons = Vec::new();
+    if summary.as_ref().is_none_or(|it| it.interrupted) {
+        reasons
+            .push("the sweep was interrupted or lacks shards, so failures may be missing".into());
+    } else if summary.as_ref().is_some_and(|it| it.runs == 0) {
+        reasons.push("the sweep has no runs".into());
+    }
+    let failures = summary.iter().flat_map(|it| &it.failures);
+    let known = failures.filter(|it| info.is_known(it));
+    reasons.extend(
+        known.map(|it| format!("{} is a known failure, and gets no issue", it.fingerprint)),
+    );
+    reasons
 }
 
 fn file_name(issue: &Issue) -> String {
@@ -110,12 +135,13 @@ fn write(folder: &OutputFolder, issues: &[Issue]) -> std::io::Result<()> {
 }
 
 fn read_filed(file: &Path) -> Result<Vec<FiledIssue>, CommandError> {
+    let expected =
+        "expected a JSON array of issues in UTF-8, each with `number`, `state` and `body`";
     let refuse = |error: &dyn std::fmt::Display| {
-        CommandError::usage(format!("--filed {}: {error}", file.display()))
+        CommandError::usage(format!("--filed {}: {error}; {expected}", file.display()))
     };
     let text = bounded_read::document(file).map_err(|error| refuse(&error))?;
-    let expected = "expected a JSON array of issues, each with `number`, `state` and `body`";
-    serde_json::from_str(&text).map_err(|error| refuse(&format!("{error}; {expected}")))
+    serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| refuse(&error))
 }
 
 /// Returns the failure summary in the folder of a `failure`, or else the end of its event log.
@@ -170,6 +196,7 @@ pub(crate) fn issues(
             info.version, info.commit, info.build
         ),
         options: &flags_for(&info.settings),
+        engine: info.engine(),
         tested_commit: info.origin.tested_commit.as_deref(),
         ci_run: info.origin.ci_run.as_deref(),
     };

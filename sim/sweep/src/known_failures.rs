@@ -28,8 +28,7 @@ struct File {
 #[serde(deny_unknown_fields)]
 struct Entry {
     fingerprint: Spanned<toml::Value>,
-    #[serde(default)]
-    scenarios: Vec<String>,
+    scenarios: Option<Spanned<Vec<String>>>,
     log: Option<Spanned<String>>,
     message: Option<Spanned<String>>,
     reason: Spanned<String>,
@@ -59,7 +58,7 @@ impl Entry {
                 r#"write "agreement-1a2b3c4d", or ["agreement-1a2b3c4d", "prefix-5e6f7a8b"]"#;
             invalid(
                 &self.fingerprint,
-                "`fingerprint` is neither a string nor a list of strings",
+                "`fingerprint` must be a string, or a list of at least one",
                 help,
             )
         })
@@ -86,7 +85,11 @@ impl Entry {
                 "say why the failure is tolerated",
             ));
         }
-        if self.scenarios.is_empty() && !is_fingerprint(fingerprint) {
+        if let Some(empty) = self.scenarios.as_ref().filter(|it| it.get_ref().is_empty()) {
+            let help = "list a scenario, or delete the key to match all of them";
+            return Err(invalid(empty, "`scenarios` is empty", help));
+        }
+        if self.scenarios.is_none() && !is_fingerprint(fingerprint) {
             let help = "copy one from a summary, such as agreement-1a2b3c4d, or list `scenarios` to match \
                         all failures of that check in them, except safety violations";
             return Err(invalid(
@@ -104,6 +107,7 @@ impl Entry {
             scenarios: self
                 .scenarios
                 .iter()
+                .flat_map(Spanned::get_ref)
                 .map(|name| SCENARIOS.stored(name).to_owned())
                 .collect(),
             reason: self.reason.get_ref().clone(),

@@ -45,7 +45,7 @@ pub enum ShardError {
     #[error("{}", .0.join("\n"))]
     AllUnreadable(Vec<String>),
     #[error(
-        "{0} has results for only {1} of its {2} runs: copy the folder again, or rerun that shard"
+        "{0}: results.jsonl has only {1} of the {2} runs; copy the folder again, or repeat its sweep"
     )]
     Truncated(PathBuf, u64, u64),
     #[error("there is nothing to merge")]
@@ -59,9 +59,11 @@ pub enum ShardError {
     #[error("the scenario {0} differs between {1} and {2}: it was edited between the shards")]
     Edited(String, PathBuf, PathBuf),
     #[error(
-        "{0} and {1} are not from the same sweep: their run.json files differ in more than the shard"
+        "{0} and {1} are not from the same sweep: their run.json files differ in more than the shard, such as the seeds, the options or the known failures"
     )]
     OtherSweep(PathBuf, PathBuf),
+    #[error("{0} has tested the commit {1}, but {2} has tested {3}")]
+    OtherCommit(PathBuf, String, PathBuf, String),
     #[error("{0} is one of {1} shards, but {2} is one of {3}")]
     OtherCount(PathBuf, u64, PathBuf, u64),
     #[error("shard {0} is given twice: {1} and {2}")]
@@ -87,7 +89,7 @@ impl ShardFolder {
         let summary = read_summary(path)?;
         Ok(Self {
             path: path.to_owned(),
-            runs: count_runs(path, &info, summary.as_ref())?,
+            runs: count_runs(path, &info)?,
             host_files: StoredManifest::read(path)?,
             spent: result_folder::read_spent(path)?,
             // A shard without a summary was killed.
@@ -199,13 +201,13 @@ impl ShardSet {
     }
 }
 
-/// Counts a shard's results. Fails if one cannot be read, or if the summary counted more.
-fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<u64, ShardError> {
+/// Counts the results in a folder. Fails if one cannot be read, or if the summary counted more.
+pub fn count_runs(path: &Path, info: &RunInfo) -> Result<u64, ShardError> {
     let lines = results(path, info)
         .and_then(|mut all| all.try_fold(0, |lines, line| line.map(|_| lines + 1)))?;
-    match summary {
-        Some(Summary { runs, .. }) if lines < *runs => {
-            Err(ShardError::Truncated(path.to_owned(), lines, *runs))
+    match read_summary(path)? {
+        Some(Summary { runs, .. }) if lines < runs => {
+            Err(ShardError::Truncated(path.to_owned(), lines, runs))
         }
         _ => Ok(lines),
     }
@@ -219,6 +221,14 @@ fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, ShardError> {
         bundle: shards.iter().any(|it| it.info.bundle),
         ..first.info.clone()
     };
+    let mut commits = shards
+        .iter()
+        .filter_map(|it| Some((it.path.clone(), it.info.origin.tested_commit.clone()?)));
+    if let Some((first, commit)) = commits.next()
+        && let Some((path, other)) = commits.find(|it| it.1 != commit)
+    {
+        return Err(ShardError::OtherCommit(path, other, first, commit));
+    }
     for ShardFolder { path, info, .. } in shards {
         let (first, path) = (first.path.clone(), path.clone());
         if info.build != whole.build {

@@ -93,6 +93,12 @@ pub struct RunInfo {
 }
 
 impl RunInfo {
+    /// Returns the name of the tested engine, unless that is the built-in default.
+    pub fn engine(&self) -> Option<&str> {
+        let named = self.settings.subject.as_deref();
+        named.or(self.origin.engine.as_deref())
+    }
+
     /// Describes a sweep by this build.
     pub fn new(settings: Settings, seeds: Seeds, selection: Selection) -> Self {
         let settings = Settings {

@@ -267,3 +267,45 @@ fn a_merge_without_the_server_file_lists_the_same_checks() {
     assert!(unavailable("shard").0 > 10);
     assert_eq!(unavailable("whole"), unavailable("shard"));
 }
+
+#[test]
+fn triage_and_merge_name_what_they_cannot_cover() {
+    let project = Project::new();
+    project.sweep(
+        "key.toml --seeds 0..2 --shard 1/2 --tested-commit a --out one",
+        1,
+    );
+    project.sweep(
+        "key.toml --seeds 0..2 --shard 2/2 --tested-commit b --out two",
+        1,
+    );
+    assert_has(
+        &project.run("merge one two -o all", 2),
+        &["has tested the commit b"],
+    );
+    project.run("merge one -o half", 1);
+    project.write("filed.json", "\u{feff}[]");
+    assert_has(
+        &project.run("triage half --filed filed.json", 0),
+        &["lacks shards"],
+    );
+
+    let fingerprint = project.column("one", "fingerprint").remove(0);
+    let entry =
+        format!("[[known]]\nfingerprint = '{fingerprint}'\nreason = 'x'\nuntil = '2999-01-01'");
+    let quarantined = "key.toml --seeds 0..1 --known known.toml --out known";
+    project.write("known.toml", &format!("{entry}\nscenarios = []"));
+    assert_has(&project.sweep(quarantined, 2), &["`scenarios` is empty"]);
+    project.write("known.toml", &entry);
+    project.sweep(quarantined, 0);
+    let output = project.run("triage known", 0);
+    assert!(
+        output.contains("gets no issue") && !output.contains("nothing failed"),
+        "{output}"
+    );
+
+    project.write("one/results.jsonl", "");
+    for command in ["triage one", "triage two --baseline one"] {
+        assert_has(&project.run(command, 2), &["has only 0 of the 1 runs"]);
+    }
+}

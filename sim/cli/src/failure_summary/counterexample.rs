@@ -24,7 +24,7 @@ pub(super) struct Counterexample {
     pub(super) description: String,
     /// The workload value in the result of the operation.
     pub(super) observed: Option<String>,
-    /// The workload value of each later read of the key, with the event number of its completion.
+    /// The workload value of each read of the key that began after the last such result, with the event number of its completion.
     pub(super) read_later: Vec<(String, u64)>,
     /// The workload values in the description.
     pub(super) values: Vec<String>,
@@ -136,11 +136,17 @@ impl Violation {
         let later_reads = history.operations.iter().filter(|it| {
             it.key == operation.key && it.asked == Invocation::Read && it.call > operation.ret
         });
+        // A replica that still has a lost write can answer beside those that lack it.
+        let repeats = later_reads.clone().filter(|it| {
+            matches!(it.outcome, Outcome::Ok(_)) && observed_by(it) == observed_by(operation)
+        });
+        let last_repeat = repeats.map(|it| it.ret).max();
         Some(Counterexample {
             position: position_of(operation, operation.ret)?,
             description,
             observed: observed_by(operation),
             read_later: later_reads
+                .filter(|it| last_repeat.is_none_or(|ret| it.call > ret))
                 .filter_map(|it| Some((observed_by(it)?, it.ret)))
                 .collect(),
             values: summary.values.into_iter().filter_map(label).collect(),
