@@ -1,3 +1,5 @@
+//! Tests of issue texts and of their markers.
+
 use super::*;
 
 fn example() -> Failure {

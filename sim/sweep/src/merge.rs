@@ -456,7 +456,7 @@ mod tests {
         let Err(Error::Input(message)) = merge(&[shard], &out) else {
             panic!("merging would drop failures");
         };
-        assert!(message.contains("only 1 of its 74 runs"), "{message}");
+        assert!(message.contains("only 1 of the 74 runs"), "{message}");
         assert!(!out.exists());
     }
 
