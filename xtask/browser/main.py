@@ -76,7 +76,7 @@ def write_reports(synod: Path, out: Path) -> None:
         raise CheckFailed(f"no seed in {SEEDS} of short.toml detects {bug}")
 
     def trace_with_log(name: str, options: str, message: str) -> None:
-        selected = [FOLDER / "short.toml", *options.split()]
+        selected: list[str | Path] = [FOLDER / "short.toml", *options.split()]
         seeds, folder = f"{SEEDS.start}..{SEEDS.stop}", out / f"{name}-sweep"
         limits = ["--seeds", seeds, "--max-fail", "20", "--shrink", "0", "--quiet"]
         run({1}, "sweep", *selected, *limits, "--out", folder)
