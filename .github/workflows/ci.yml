@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       # Clippy's warnings and the recorded instruction counts depend on the compiler.
-      - run: rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 --profile minimal --component clippy,rustfmt && rustup default 1.100.1
       - uses: actions/cache@v5
         with:
           path: |
@@ -30,6 +30,9 @@ jobs:
             target/debug
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock', '.github/workflows/ci.yml') }}
       - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: .ci/run --full
       - name: Upload logs and failing runs
         if: failure()
@@ -38,14 +41,3 @@ jobs:
           name: synod-${{ matrix.os }}
           path: target/ci/
           if-no-files-found: ignore
-  oldest-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 40
-    steps:
-      - uses: actions/checkout@v7
-      - name: Install the rust-version of Cargo.toml
-        run: |
-          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
-          rustup toolchain install "$version" --profile minimal
-          rustup default "$version"
-      - run: cargo test --workspace

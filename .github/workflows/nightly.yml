@@ -14,7 +14,7 @@ jobs:
         with:
           # The last release is built from the history.
           fetch-depth: 0
-      - run: rustup toolchain install 1.95.0 --profile minimal && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 --profile minimal && rustup default 1.100.1
       - run: bash .ci/nightly
       - name: Upload the results
         if: always()

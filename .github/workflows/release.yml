@@ -16,8 +16,8 @@ jobs:
         # Programs linked in this image need glibc 2.34, as first-sweep.md states. A newer image may raise that.
         # Docker's seccomp profile forbids the `personality` call that a simulated server needs.
         include:
-          - { platform: linux-x86_64, os: ubuntu-24.04, container: { image: "rust:1.95-bookworm", options: --security-opt seccomp=unconfined } }
-          - { platform: linux-aarch64, os: ubuntu-24.04-arm, container: "rust:1.95-bookworm" }
+          - { platform: linux-x86_64, os: ubuntu-24.04, container: { image: "rust:1.100-bookworm", options: --security-opt seccomp=unconfined } }
+          - { platform: linux-aarch64, os: ubuntu-24.04-arm, container: "rust:1.100-bookworm" }
           - { platform: macos-aarch64, os: macos-15 }
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
@@ -27,7 +27,7 @@ jobs:
       ARCHIVE: synod-${{ matrix.platform }}
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95.0 --profile minimal --component llvm-tools && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 --profile minimal --component llvm-tools && rustup default 1.100.1
       - name: Build and test the archive
         run: |
           # The build reads its commit from git, and in a container another user owns the checkout.

@@ -1,6 +1,4 @@
-//! A Rust toolchain with the standard libraries of other platforms, from conda-forge.
-//!
-//! It has the workspace's `rust-version`, so its builds also check the oldest supported compiler.
+//! The standard libraries of other platforms, which rustup adds to the active toolchain.
 
 use std::env::consts::{ARCH, OS};
 use std::path::{Path, PathBuf};
@@ -8,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::process;
+use crate::{cargo, process};
 
 /// The target triple of Linux on 64-bit ARM.
 pub const LINUX_ARM: &str = "aarch64-unknown-linux-gnu";
@@ -18,11 +16,9 @@ pub const MACOS_ARM: &str = "aarch64-apple-darwin";
 pub const WINDOWS: &str = "x86_64-pc-windows-msvc";
 
 const TARGETS: [&str; 3] = [LINUX_ARM, MACOS_ARM, WINDOWS];
-const VERSION: &str = concat!(env!("CARGO_PKG_RUST_VERSION"), ".0");
 
-/// An installed toolchain that has the standard library of each of [`TARGETS`].
+/// The active toolchain, with the standard library of each of [`TARGETS`].
 pub struct CrossToolchain {
-    prefix: PathBuf,
     target_dir: PathBuf,
 }
 
@@ -32,39 +28,22 @@ impl CrossToolchain {
         (OS, ARCH) == ("linux", "x86_64")
     }
 
-    /// Installs the toolchain below `target/cross`, unless it is already there.
+    /// Installs the libraries that are missing. Builds go to `target/cross`.
     pub fn install(root: &Path) -> Result<Self> {
         ensure!(Self::is_available(), "this task needs Linux on x86-64");
-        let folder = root.join("target/cross");
-        let prefix = folder.join(format!("rust-{VERSION}"));
-        let has_library = |target: &&str| prefix.join("lib/rustlib").join(target).is_dir();
-        if !TARGETS.iter().all(has_library) {
-            let mut install = Command::new("micromamba");
-            install
-                .args(["create", "--yes", "--quiet", "--channel", "conda-forge"])
-                .arg("--prefix")
-                .arg(&prefix)
-                .arg(format!("rust={VERSION}"))
-                .args(TARGETS.map(|target| format!("rust-std-{target}={VERSION}")));
-            process::stdout(&mut install)
-                .context("micromamba must install Rust from conda-forge")?;
-        }
-        Ok(Self {
-            prefix,
-            target_dir: folder.join("build"),
-        })
+        process::stdout(Command::new("rustup").args(["target", "add"]).args(TARGETS))
+            .context("rustup must install the standard libraries of the other platforms")?;
+        let target_dir = root.join("target/cross");
+        Ok(Self { target_dir })
     }
 
     /// Returns a cargo command that compiles for `target`, and fails at any warning.
     pub fn cargo(&self, subcommand: &str, target: &str) -> Command {
-        let mut cargo = Command::new(self.prefix.join("bin/cargo"));
+        let mut cargo = cargo::command();
         cargo
             .args([subcommand, "--quiet", "--locked", "--target", target])
-            .env("RUSTC", self.prefix.join("bin/rustc"))
             .env("RUSTFLAGS", "--deny warnings")
-            .env("CARGO_TARGET_DIR", &self.target_dir)
-            // By default, this toolchain links build scripts with conda's C compiler.
-            .env("CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER", "cc");
+            .env("CARGO_TARGET_DIR", &self.target_dir);
         cargo
     }
 }

@@ -30,7 +30,7 @@ Examples:
   cargo xtask textbook-bugs
   cargo xtask textbook-bugs duplicate-votes --first-seed 5000000
 
-Needs Node.js 20. On Linux, CPU times include the replicas.")]
+Needs Node.js 26. On Linux, CPU times include the replicas.")]
 pub(crate) struct Arguments {
     /// The bugs to measure [default: all]
     #[arg(value_name = "BUG")]

@@ -136,7 +136,7 @@ impl Client {
             |answer: oneshot::Sender<_>, cause| drop(answer.send(Err(CallError::Failed(cause))));
         if self
             .room
-            .fetch_update(Relaxed, Relaxed, |room| room.checked_sub(1))
+            .try_update(Relaxed, Relaxed, |room| room.checked_sub(1))
             .is_err()
         {
             refuse(answer, Cause::Overloaded);

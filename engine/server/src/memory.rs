@@ -56,9 +56,10 @@ pub(crate) fn default_snapshot_bytes() -> u64 {
 
 /// Returns the lowest of the machine's memory, the limits of the process's control groups, and its rlimits.
 fn limit_bytes() -> Option<u64> {
-    let mut system = System::new();
-    system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
-    let machine = Some(system.total_memory()).filter(|bytes| *bytes > 0);
+    let machine = System::new().ok().and_then(|mut system| {
+        system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
+        Some(system.total_memory()).filter(|bytes| *bytes > 0)
+    });
     let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let group = group_limit_bytes(Path::new("/sys/fs/cgroup"), &groups);
     let [data, addresses] = [Resource::Data, Resource::As].map(|it| getrlimit(it).current);
@@ -85,7 +86,7 @@ fn group_limit_bytes(root: &Path, groups: &str) -> Option<u64> {
 }
 
 fn resident_bytes() -> Option<u64> {
-    let (mut system, pid) = (System::new(), sysinfo::get_current_pid().ok()?);
+    let (mut system, pid) = (System::new().ok()?, sysinfo::get_current_pid().ok()?);
     let only_memory = ProcessRefreshKind::nothing().without_tasks().with_memory();
     system.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, only_memory);
     Some(system.process(pid)?.memory())

@@ -220,7 +220,7 @@ fn reports_for_slot(
     leader: Node,
     ballot: PackedBallot,
     slot: u64,
-) -> SmallVec<[SlotReport; 8]> {
+) -> SmallVec<SlotReport, 8> {
     let nothing = |disk| SlotReport {
         disk,
         rank: Rank::default(),

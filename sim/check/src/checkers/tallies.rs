@@ -41,7 +41,7 @@ pub enum TallyError {
 /// The tallies of all slots.
 #[derive(Clone, Default, Debug)]
 pub struct Tallies {
-    slots: CowVec<SmallVec<[Tally; 2]>>,
+    slots: CowVec<SmallVec<Tally, 2>>,
 }
 
 impl Tallies {

@@ -171,7 +171,7 @@ fn pack(index: usize, entries: &[LogEntry]) -> Arc<[u8]> {
         let tags = (nodes, slots, ballot, key, kind);
         stored.push((tags, depth, time, number, state, text, record));
     }
-    let mut bytes = postcard::to_allocvec(&stored).expect("every field can be encoded");
+    let mut bytes = postcard::to_vec(&stored).expect("every field can be encoded");
     if index >= PLAIN_BLOCKS {
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::new(2));
         let written = encoder.write_all(&bytes).and_then(|()| encoder.finish());

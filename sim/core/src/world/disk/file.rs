@@ -65,7 +65,7 @@ pub(super) struct File {
     /// Sorted by sector index.
     unsynced: Vec<UnsyncedSector>,
     /// The sectors that the latest fsync wrote, plus those that have since survived a power loss.
-    newest: SmallVec<[u32; 4]>,
+    newest: SmallVec<u32, 4>,
     /// A cache of the whole visible content, cleared by any change. Recovery reads whole files, and
     /// audits recover from the same files many times.
     image: OnceCell<Bytes>,
@@ -314,7 +314,7 @@ impl File {
         }
         let mut covered = cover.sectors.iter().peekable();
         let mut stranded = 0;
-        let mut dropped: SmallVec<[u32; 4]> = SmallVec::new();
+        let mut dropped: SmallVec<u32, 4> = SmallVec::new();
         for entry in &mut self.unsynced {
             while covered
                 .next_if(|covered| covered.sector < entry.sector)
@@ -379,9 +379,9 @@ impl File {
         block: u32,
         choices: &mut dyn DecisionSource,
         label: StreamKey,
-    ) -> SmallVec<[u32; 8]> {
+    ) -> SmallVec<u32, 8> {
         let due = self.unsynced.iter().filter(|entry| entry.dirty.is_some());
-        let mut blocks: SmallVec<[u32; 8]> = due.map(|entry| entry.sector / block).collect();
+        let mut blocks: SmallVec<u32, 8> = due.map(|entry| entry.sector / block).collect();
         blocks.dedup();
         let mut lost = SmallVec::new();
         for torn in blocks {
@@ -423,8 +423,8 @@ impl File {
             self.media_length
         };
         report.lost_lengths += u32::from(length != self.length);
-        let mut writes: SmallVec<[(Version, bool); 8]> = SmallVec::new();
-        let mut survived: SmallVec<[(u32, Version); 8]> = SmallVec::new();
+        let mut writes: SmallVec<(Version, bool), 8> = SmallVec::new();
+        let mut survived: SmallVec<(u32, Version), 8> = SmallVec::new();
         for entry in std::mem::take(&mut self.unsynced) {
             let item = (name, UnsyncedPart::Sector(entry.sector));
             let kept = entry.dirty.is_some() && survival.keeps(item, choices, label);

@@ -68,7 +68,7 @@ pub struct DurableChanges {
 impl DurableChanges {
     /// Returns the index and content of each sector that became durable, sorted by index. Sectors
     /// that were only added or removed by a length change are omitted.
-    pub fn sectors(&self) -> SmallVec<[(u32, &[u8]); 8]> {
+    pub fn sectors(&self) -> SmallVec<(u32, &[u8]), 8> {
         self.cover
             .sectors
             .iter()

@@ -23,7 +23,7 @@ pub(super) struct SectorVersion {
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncSet {
     /// Sorted by sector index.
-    pub sectors: SmallVec<[SectorVersion; 4]>,
+    pub sectors: SmallVec<SectorVersion, 4>,
     /// The new length and its version, if the length had changed.
     pub length: Option<(u64, Version)>,
 }
