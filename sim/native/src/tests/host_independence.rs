@@ -136,6 +136,15 @@ fn large_mappings_are_adjacent_and_need_no_memory() {
         char *moved = mremap(third, 4 << 20, 8 << 20, MREMAP_MAYMOVE);
         show(third - moved);
         show(*moved);
+        // Some file systems align a large mapping of a file, unless its address is fixed.
+        int file = open("/proc/self/exe", O_RDONLY);
+        for (int count = 0; count < 2; count++) {
+            // The gap has space for the file, but not for its alignment.
+            char *gap = map((5 << 20) + 4096);
+            map(5 << 20);
+            munmap(gap, (5 << 20) + 4096);
+            show((char *)mmap(0, (5 << 20) + 4096, PROT_READ, MAP_PRIVATE, file, 0) - gap);
+        }
         show(map(1ul << 40) != MAP_FAILED);
         show(map(1ul << 47) != MAP_FAILED);
         for (long bytes = 4096; bytes <= 4 << 20; bytes <<= 10)
@@ -143,7 +152,9 @@ fn large_mappings_are_adjacent_and_need_no_memory() {
     }"#;
     assert_eq!(
         results_of(source, [0]),
-        [["400000", "400000", "800000", "7", "1", "0", "0", "0"]]
+        [[
+            "400000", "400000", "800000", "7", "0", "0", "1", "0", "0", "0"
+        ]]
     );
 }
 

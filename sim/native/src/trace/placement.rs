@@ -68,9 +68,12 @@ fn free_address(tracee: &Tracee, hint: u64, length: u64) -> io::Result<Option<u6
 fn map_large(tracee: &Tracee, mut arguments: [u64; 6]) -> Result<nix::Result<u64>, RunnerError> {
     let [hint, length, _, flags, ..] = &mut arguments;
     *flags |= libc::MAP_NORESERVE as u64;
-    // Linux takes a hint that is free, and refuses a length for which no address is.
+    // A mere hint is not enough: to align the mapping, ext4 and others look for a larger gap there.
+    // Linux refuses a length for which no address is free.
     if *flags as i32 & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) == 0 {
-        *hint = free_address(tracee, *hint, *length)?.unwrap_or(0);
+        let address = free_address(tracee, *hint, *length)?;
+        *hint = address.unwrap_or(0);
+        *flags |= address.map_or(0, |_| libc::MAP_FIXED_NOREPLACE as u64);
     }
     tracee.inject(Sysno::mmap, arguments)
 }
