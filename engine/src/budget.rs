@@ -1,16 +1,16 @@
 //! The formula of the disk budget, which the store and the replica share.
 //!
-//! A node's *room* is the bytes of state and values that its budget covers. The replica keeps
+//! The *room* of a [`Reservation`](crate::reservation::Reservation) is
 //!
 //! ```text
-//! state + 4 × unapplied values ≤ room
+//! room = snapshot + 4 × window
 //! ```
 //!
-//! and the store keeps enough of the budget free to write `room` bytes. From every durable state, a
+//! The store keeps enough of the budget free to write `room` bytes. From every durable state, a
 //! node can then boot, copy its unapplied accepts, and write a snapshot:
 //!
-//! - The first unapplied slot is taken in addition to the others, so the log holds at most twice the
-//!   unapplied values that the formula allows.
+//! - The first unapplied slot is taken in addition to the others, so the log holds at most two
+//!   windows of unapplied values.
 //! - A boot copies the last group, and a compaction copies the unapplied accepts. Both copies and the
 //!   snapshot fit in the free space.
 //! - After the compaction, one snapshot and one copy remain. As much is free as before, and the rest
@@ -21,6 +21,38 @@ use crate::config::SECTOR;
 /// The room that one byte of an unapplied value takes.
 /// Fixed: the module's argument depends on it.
 pub(crate) const VALUE_FACTOR: u64 = 4;
+
+/// The room of a disk whose size is unknown.
+/// Fixed: it only keeps sums from overflowing.
+pub(crate) const MAX_ROOM: u64 = 1 << 56;
+
+/// The rooms of one node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Rooms {
+    /// The room for which the node holds the space.
+    pub(crate) held: u64,
+    /// The room that it offers for the next rise.
+    pub(crate) next: u64,
+    /// The room of its whole budget, or of all free space on its disk.
+    pub(crate) most: u64,
+}
+
+/// The rooms of a node that has not measured its disk.
+impl Default for Rooms {
+    fn default() -> Self {
+        Self {
+            held: 0,
+            next: MAX_ROOM,
+            most: MAX_ROOM,
+        }
+    }
+}
+
+impl Rooms {
+    pub(crate) fn reachable(self) -> u64 {
+        self.held.max(self.next)
+    }
+}
 
 /// Converts between a room and bytes on a disk with some block size.
 #[derive(Clone, Copy, Debug)]
@@ -84,12 +116,6 @@ const fn without_sectors(bytes: u64) -> u64 {
     bytes - bytes.saturating_add(1) / 17
 }
 
-/// Rounds `room` up by at most an eighth, so that a growing room changes in few steps.
-pub(crate) fn round_up(room: u64) -> u64 {
-    let step = 1 << room.max(8).ilog2() >> 3;
-    room.checked_next_multiple_of(step).unwrap_or(room)
-}
-
 #[cfg(test)]
 proptest::proptest! {
     #[test]
@@ -98,6 +124,5 @@ proptest::proptest! {
         assert_eq!(formula.room_of_budget(formula.budget_for(room)), room);
         assert_eq!(formula.room_of_free(formula.free_for(room)), room);
         assert!(formula.budget_for(room) <= room * 17 / 8 + (80 << 10));
-        assert!((room..=room + room / 8).contains(&round_up(room)));
     }
 }

@@ -14,6 +14,7 @@
 //! | [`read`] | reads that any replica serves |
 //! | [`command`] | the batch of commands in a slot's value |
 //! | [`membership`] | the membership, and the command that changes it |
+//! | `reservation` | the disk reservation, and the command that changes it |
 //! | [`record`] | log records |
 
 pub mod command;
@@ -24,6 +25,7 @@ pub mod message;
 pub mod read;
 pub mod record;
 pub mod request;
+pub(crate) mod reservation;
 pub(crate) mod wire;
 
 /// The reason why bytes do not decode.

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use synod_port::files::Bytes;
 
 pub use crate::boots::{BootHistory, BootId};
+pub use crate::budget::Rooms;
 use crate::ids::{Ballot, Era, Incarnation, NodeSet, Slot};
 use crate::membership::{ClusterVersion, Generation, MachineVersion};
 use crate::time::{Mono, Span};
@@ -106,16 +107,12 @@ pub enum Control {
     /// The highest machine version of the build with which the sender first started. It precedes
     /// each [`Hello`] unless it is the first version.
     FirstMachineVersion(MachineVersion),
-    /// The state of the sender's [disk budget](crate::log#disk-space).
-    #[non_exhaustive]
-    Budget {
-        /// The bytes of state and values for which the sender holds disk space.
-        room_bytes: u64,
-        /// Whether the sender's disk has no more.
-        is_final: bool,
-        /// The room that the receiver should secure and report, or 0 unless the sender leads.
-        wanted_bytes: u64,
-    },
+    /// A report on disk space that builds without cluster version 4 send. It is ignored.
+    Budget,
+    /// The [disk space](crate::log#disk-space) that the sender holds, and can get.
+    Rooms(Rooms),
+    /// The leader asks the receiver to hold this room for a rise, and to report its rooms.
+    RoomRequest(u64),
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

@@ -256,6 +256,13 @@ pub trait Sink {
         drop(notification);
     }
 
+    /// Returns the bytes that the node's disk has free, if the host can tell. The node asks a few times per
+    /// second, and while it takes [disk space](crate::log#disk-space). Otherwise it learns of a small disk
+    /// only when that disk refuses space.
+    fn free_disk_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether the host implements [`memory`](Self::memory). If it does not, which is the default, a
     /// node whose log is on [persistent memory](crate::log::ring) halts with [`Halt::Foreign`].
     #[inline]

@@ -156,6 +156,7 @@ pub mod record;
 #[doc(hidden)]
 pub mod recovered;
 pub mod replica;
+pub mod reservation;
 #[doc(hidden)]
 pub mod rng;
 #[doc(hidden)]

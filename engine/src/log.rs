@@ -268,16 +268,10 @@
 //!
 //! # Disk space
 //!
-//! A node keeps its files within a budget, which is [configured](crate::options::Options::disk_budget_bytes) or else
-//! what the disk gives it. The crate's README explains the formula:
+//! A node holds the space for the cluster's [`Reservation`](crate::reservation::Reservation). The crate's README has
+//! the formula. No file records the space in use; a boot computes it from the lengths of the files.
 //!
-//! ```text
-//! budget = 2.125 × (state + 4 × value) + 80 KiB + 3 × ring
-//! ```
-//!
-//! No file records the budget. A boot computes the space in use from the lengths of the files.
-//!
-//! Half of the budget stays free for a boot and a compaction. When the log has used up the rest, the node removes its
+//! Half of the space stays free for a boot and a compaction. When the log has used up the rest, the node removes its
 //! older snapshot and a `part-` file. It then copies the records of the unapplied slots into the first group of a new
 //! segment, and takes a snapshot that needs no earlier segment.
 

@@ -36,8 +36,11 @@ impl ClusterVersion {
     /// The version that adds the refusal of old copies of a disk, and that a raise of the
     /// [`MachineVersion`] needs.
     pub const THIRD: Self = Self(3);
+    /// The version that replicates the [`Reservation`](crate::reservation::Reservation) of disk space, and
+    /// limits the cached replies.
+    pub const FOURTH: Self = Self(4);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::THIRD;
+    pub const LATEST: Self = Self::FOURTH;
 }
 
 /// The version of the rules by which the application's state machine executes commands. See

@@ -297,8 +297,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.corruption.filter(|_| replica.is_repairing())
     }
 
-    /// Whether the [disk budget](crate::log#disk-space) has no room for further growth of the state, or a
-    /// write waits for space that another program has taken. Reads and commands that
+    /// Whether a voter's [disk](crate::log#disk-space) has no room for further growth of the state, or this
+    /// node lacks space that another program has taken. Reads and commands that
     /// [free space](crate::state_machine::StateMachine::frees_space) continue in the first case. A boot
     /// reports the second case too.
     #[must_use]
@@ -543,6 +543,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .notifications
             .assume_low_space(self.has_reported_low_space);
         replica.recover(snapshot, recovered, now.mono, &mut self.effects);
+        replica.maintain_budget(now.mono, &mut self.effects);
     }
 
     fn halt(&mut self, halt: Halt, out: &mut impl Sink) {
@@ -609,7 +610,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                     self.forget_ended_grants(now.mono);
                     self.with_store(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
-                None => match self.poll_store(out) {
+                None => match self.poll_store(now.mono, out) {
                     None => {
                         self.note_progress(&[]);
                         self.notify(out);
@@ -633,10 +634,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
 
     /// Lets the store act on the replica's current state.
     #[inline]
-    fn poll_store(&mut self, out: &mut impl Sink) -> Option<StoreEvent> {
+    fn poll_store(&mut self, now: Mono, out: &mut impl Sink) -> Option<StoreEvent> {
         let (store, replica) = (self.store.as_mut()?, self.replica.as_mut()?);
         let disk = &mut Disk::new(&mut self.ops, out);
-        store.poll(replica.compaction(), disk, replica.probe_mut())
+        store.poll(now, replica.compaction(), disk, replica.probe_mut())
     }
 
     /// Asserts the invariants that hold between steps: those of the replica, and that the store is

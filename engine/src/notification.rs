@@ -51,8 +51,8 @@ pub enum Notification {
         /// The request.
         request: RequestId,
     },
-    /// The node has answered this write with `Busy` because no quorum has disk space, and compaction
-    /// cannot make any. A host passes this on to
+    /// The node has answered this write with `Busy` because the
+    /// [`Reservation`](crate::reservation::Reservation) cannot rise. A host passes this on to
     /// [`ClientCore::on_no_space`](crate::client::ClientCore::on_no_space), after the reply.
     RefusedForSpace {
         /// The connection on which the request arrived.
@@ -115,6 +115,10 @@ impl<S: Sink, F: FnMut(Notification)> Sink for Notifying<'_, S, F> {
     #[inline]
     fn push(&mut self, output: Output) {
         self.outputs.push(output);
+    }
+
+    fn free_disk_bytes(&self) -> Option<u64> {
+        self.outputs.free_disk_bytes()
     }
 
     #[inline]

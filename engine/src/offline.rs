@@ -24,7 +24,7 @@ use crate::log::RedundancyLoss;
 use crate::log::identity::Identity;
 use crate::membership::{ClusterVersion, MachineVersion, MemberId, Membership};
 use crate::record::{Record, logged_commit_index};
-use crate::roles::executor::Executor;
+use crate::roles::executor::{EngineCommand, Executor};
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
@@ -328,10 +328,11 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         let change = change.map_err(OfflineError::Unsupported)?;
         executor.begin_slot(slot, Mono(0), &mut ());
         match change {
-            Some(next) if next.era() == executor.era().next() => {
+            Some(EngineCommand::Change(next)) if next.era() == executor.era().next() => {
                 executor.set_membership(Arc::new(next));
             }
-            Some(_) => {}
+            Some(EngineCommand::Change(_)) => {}
+            Some(EngineCommand::Reserve(next)) => executor.set_reservation(next),
             None => {
                 for (index, command) in (0..=u16::MAX).zip(commands(value)) {
                     executor.apply(CommandPosition { slot, index }, command, &mut ());
@@ -339,6 +340,7 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
                 }
             }
         }
+        executor.end_slot();
         check_machine(executor)
     }
 

@@ -79,8 +79,8 @@ pub struct Options {
     /// The most disk space that the node's files take, in bytes. Default `None`: the node takes what it
     /// needs until the disk is full. See [Disk space](crate::log#disk-space).
     ///
-    /// Give all nodes the same budget. A node whose files already exceed it compacts them, and refuses to
-    /// grow the state.
+    /// The smallest budget of a voter limits the state. A node exceeds a budget that is below the cluster's
+    /// reservation, and keeps the state from growing.
     pub disk_budget_bytes: Option<u64>,
     /// See [`Control::FirstMachineVersion`](crate::control::Control::FirstMachineVersion).
     pub(crate) first_machine_version: MachineVersion,

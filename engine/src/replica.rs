@@ -42,7 +42,7 @@ use crate::roles::elector::ElectionAction;
 use crate::roles::proposer::PromisePage;
 use crate::snapshot::{SnapshotChunk, SnapshotId};
 use crate::time::earlier;
-use budget::{Budget, RoomReport};
+use budget::Budget;
 use clients::commands::PendingCommands;
 use compaction::downloads::Downloads;
 pub(crate) use compaction::snapshots::LoadedSnapshot;
@@ -80,11 +80,6 @@ const SLOW_DISK_TIMEOUTS: Limit<u64> = limit!("slow-disk-timeouts", 4, 1..=3);
 /// exceeds [`SLOW_DISK_TIMEOUTS`] because a leader with slow followers may have no successor: an
 /// election waits for the same disks.
 const HUNG_DISK_TIMEOUTS: Limit<u64> = limit!("hung-disk-timeouts", 16, 4..=6);
-
-/// The offset with which a replica asks for any snapshot beyond its commit index. No snapshot has this offset,
-/// so every release answers with the start of its newest one.
-/// Fixed: it is not a limit.
-const ANY_SNAPSHOT: u64 = 1 << 60;
 
 /// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
 ///
@@ -271,11 +266,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 self.core.elector.on_resign(ballot, now)
             }
             Message::Resign { .. } => {}
-            Message::CatchUp { from: slot } => self.on_catch_up(now, from, slot, fx),
+            Message::CatchUp { from: slot } => self.on_catch_up(from, slot, fx),
             Message::FetchSnapshot { below, at } => {
-                if at == ANY_SNAPSHOT {
-                    self.take_smaller_snapshot(now, from, below, fx);
-                }
                 self.snapshots
                     .send(from, Some((below, at)), &mut self.core, fx)
             }
@@ -331,13 +323,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     self.consider_handover(now);
                 }
             }
-            Control::Budget {
-                room_bytes: room,
-                is_final,
-                wanted_bytes,
-            } => {
-                self.on_room_report(now, from, RoomReport { room, is_final }, wanted_bytes, fx);
-            }
+            Control::Rooms(rooms) => self.on_rooms(now, from, rooms, fx),
+            Control::RoomRequest(room) => self.on_room_request(now, from, room),
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,
@@ -354,7 +341,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     core.halt(Halt::PromiseLost, HaltCause::UnknownDisk(from), fx);
                 }
             }
-            Control::Boots { .. }
+            Control::Budget
+            | Control::Boots { .. }
             | Control::BootVerdict { .. }
             | Control::LaterBoot { .. }
             | Control::BootInquiry(_)
@@ -380,7 +368,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// harmless.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Effects) {
         let now = now.mono;
-        self.maintain_budget(now);
         self.measure_state(now, fx);
         self.continue_delayed_campaign(now, fx);
         let next = self.ballots.next(&self.core);
@@ -401,6 +388,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.resign(now, fx);
         }
         if self.core.leads().is_some() && now >= self.reads.heartbeat_at() {
+            self.maintain_budget(now, fx);
             self.heartbeat(now, fx);
         }
         let survey = self.changes.survey_deadline(&self.core);

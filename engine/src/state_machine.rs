@@ -133,8 +133,8 @@ pub trait StateMachine: Clone {
         operations.iter().cloned().map(Some).collect()
     }
 
-    /// Whether `operation` cannot grow the state, like a deletion. A cluster that has reached the quota of
-    /// its [disk budget](crate::log#disk-space) refuses all other operations.
+    /// Whether `operation` cannot grow the state, like a deletion. A cluster that has reached the limit of
+    /// its [disks](crate::log#disk-space) refuses all other operations.
     ///
     /// This method and the next two affect only admission, so their answers may differ between replicas.
     fn frees_space(&self, operation: &[u8]) -> bool {
@@ -146,7 +146,7 @@ pub trait StateMachine: Clone {
     /// cheap to tell. The node asks after every slot.
     ///
     /// Otherwise the node assumes that an operation grows the state by at most its own length, and measures the
-    /// state by saving a clone when that estimate reaches the quota.
+    /// state by saving a clone when that estimate reaches that limit.
     fn saved_bytes(&self) -> Option<u64> {
         None
     }
@@ -154,7 +154,7 @@ pub trait StateMachine: Clone {
     /// Returns an upper bound on the bytes that `operation` adds to the saved state, plus the length of its
     /// result, which a session caches. Operations with `earlier_bytes` in total may be applied before it.
     ///
-    /// The leader admits the operation only if a quorum has disk space for that much. The default is the
+    /// The leader admits the operation only if every voter holds disk space for that much. The default is the
     /// length of the operation.
     fn max_growth(&self, operation: &[u8], earlier_bytes: u64) -> u64 {
         let _ = earlier_bytes;

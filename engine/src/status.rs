@@ -46,6 +46,10 @@ pub struct Status {
     pub repair: Option<RepairStatus>,
     /// Whether the node is [low on space](crate::node::Node::is_low_on_space).
     pub is_low_on_space: bool,
+    /// The limits for which every voter holds disk space.
+    pub reservation: crate::reservation::Reservation,
+    /// Whether the node has lost some of that space, or cannot get it.
+    pub lacks_space: bool,
     /// The latest applied index at which a quorum of voters had this node's state digest.
     pub verified_index: Option<Slot>,
     /// The applied index at which a voter had another digest, while no quorum has decided which is

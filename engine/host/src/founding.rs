@@ -28,8 +28,8 @@ pub(crate) fn own_version(
     versions: RangeInclusive<MachineVersion>,
 ) -> Result<MachineVersion, HostError> {
     let (oldest, newest) = versions.into_inner();
-    let is_latest = manifest.version >= ClusterVersion::LATEST.0;
-    let first = if is_latest { newest } else { oldest };
+    let may_raise = manifest.version >= ClusterVersion::THIRD.0;
+    let first = if may_raise { newest } else { oldest };
     let (text, failed) = (
         format!("{}\n", first.0),
         HostError::file("write", &dir.path().join(FILE)),

@@ -49,8 +49,17 @@ pub struct NodeStatus {
     pub snapshot_index: Option<u64>,
     /// Whether the node is repairing a corrupt log.
     pub repairing: bool,
-    /// Whether the disk or the ring is so full that the node takes no new commands.
+    /// Whether the state cannot grow, or the node lacks its reserved disk space.
     pub low_on_space: bool,
+    /// Whether the node has lost some of the disk space that every voter holds, or cannot get it.
+    #[serde(default)]
+    pub lacks_reserved_space: bool,
+    /// The voter whose disk or budget keeps the state from growing.
+    #[serde(default)]
+    pub space_limited_by: Option<NodeName>,
+    /// The longest snapshot for which every voter holds disk space, in bytes.
+    #[serde(default)]
+    pub reserved_snapshot_bytes: u64,
     /// The commands and reads that wait for their reply.
     pub pending_requests: u64,
     /// The open connections of native clients, including those of forwarding nodes.
@@ -178,6 +187,9 @@ impl NodeStatus {
             snapshot_index: status.snapshots.newest.map(|slot| slot.0),
             repairing: status.repair.is_some(),
             low_on_space: status.is_low_on_space,
+            lacks_reserved_space: status.lacks_space,
+            space_limited_by: status.reservation.limited_by.map(NodeName),
+            reserved_snapshot_bytes: status.reservation.snapshot_bytes,
             pending_requests: (status.queues.awaiting_reply + status.queues.reads) as u64,
             client_connections: 0,
             members: status.membership.members().map(member_status).collect(),

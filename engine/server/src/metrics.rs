@@ -167,8 +167,18 @@ fn render(status: &NodeStatus, usage: &Usage, resp: &RespServer) -> String {
         ),
         (
             "low_on_space",
-            "Whether the disk or the ring is too full for new commands",
+            "Whether the state cannot grow, or this node lacks its reserved disk space",
             status.low_on_space.into(),
+        ),
+        (
+            "lacks_reserved_space",
+            "Whether this node has lost the disk space that every voter holds, or cannot get it",
+            status.lacks_reserved_space.into(),
+        ),
+        (
+            "reserved_snapshot_bytes",
+            "The longest snapshot for which every voter holds disk space",
+            status.reserved_snapshot_bytes,
         ),
         ("epoch", "The number of membership changes", status.epoch),
         (

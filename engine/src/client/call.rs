@@ -104,7 +104,7 @@ pub enum Cause {
     /// The operation does not fit in a slot.
     #[error("the operation is too large")]
     TooLarge,
-    /// No quorum has disk space, so the cluster takes only writes that
+    /// A voter has no more disk space, so the cluster takes only writes that
     /// [free some](crate::state_machine::StateMachine::frees_space).
     #[error("the cluster's disks are full; delete data or add disk space")]
     NoSpace,

@@ -6,10 +6,11 @@ use synod_port::files::Bytes;
 use crate::boots::{Boot, BootHistory, BootId, MAX_BOOTS, Progress};
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
+use crate::codec::reservation::get_size;
 use crate::codec::wire::{
     Reader, put_ballot, put_bytes, put_count, put_slot, put_u8, put_u32, put_u64,
 };
-use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId};
+use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId, Rooms};
 use crate::ids::{ClusterId, Era, Incarnation, NodeId, NodeSet};
 use crate::leadership::MAX_POLICY_DATA_BYTES;
 use crate::membership::{ClusterVersion, Generation, MachineVersion};
@@ -39,6 +40,11 @@ const MAX_MACHINE_VERSION: u8 = 33;
 const KEEPALIVE: u8 = 34;
 const FIRST_MACHINE_VERSION: u8 = 37;
 const BUDGET: u8 = 38;
+const ROOMS: u8 = 39;
+const ROOM_REQUEST: u8 = 40;
+
+/// Fixed: it is the length of a released message.
+const BUDGET_BYTES: usize = 17;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -63,7 +69,9 @@ pub const fn kind(control: &Control) -> u8 {
         Control::MaxMachineVersion(_) => MAX_MACHINE_VERSION,
         Control::Keepalive(_) => KEEPALIVE,
         Control::FirstMachineVersion(_) => FIRST_MACHINE_VERSION,
-        Control::Budget { .. } => BUDGET,
+        Control::Budget => BUDGET,
+        Control::Rooms(_) => ROOMS,
+        Control::RoomRequest(_) => ROOM_REQUEST,
     }
 }
 
@@ -100,15 +108,11 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             out.extend_from_slice(&version.0.to_le_bytes());
         }
         Control::Keepalive(ballot) => put_ballot(out, *ballot),
-        Control::Budget {
-            room_bytes,
-            is_final,
-            wanted_bytes,
-        } => {
-            put_u64(out, *room_bytes);
-            put_u8(out, u8::from(*is_final));
-            put_u64(out, *wanted_bytes);
-        }
+        Control::Budget => out.extend([0; BUDGET_BYTES]),
+        Control::Rooms(it) => [it.held, it.next, it.most]
+            .into_iter()
+            .for_each(|it| put_u64(out, it)),
+        Control::RoomRequest(room) => put_u64(out, *room),
         Control::TakeOver {
             ballot,
             chosen_below,
@@ -172,11 +176,13 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         MAX_MACHINE_VERSION => Control::MaxMachineVersion(MachineVersion(from.u16()?)),
         FIRST_MACHINE_VERSION => Control::FirstMachineVersion(MachineVersion(from.u16()?)),
         KEEPALIVE => Control::Keepalive(from.ballot()?),
-        BUDGET => Control::Budget {
-            room_bytes: from.u64()?,
-            is_final: from.flag()?,
-            wanted_bytes: from.u64()?,
-        },
+        BUDGET => from.take(BUDGET_BYTES).map(|_| Control::Budget)?,
+        ROOMS => Control::Rooms(Rooms {
+            held: get_size(&mut from)?,
+            next: get_size(&mut from)?,
+            most: get_size(&mut from)?,
+        }),
+        ROOM_REQUEST => Control::RoomRequest(get_size(&mut from)?),
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
@@ -393,11 +399,13 @@ mod tests {
             Control::MaxMachineVersion(MachineVersion(300)),
             Control::FirstMachineVersion(MachineVersion(299)),
             Control::Keepalive(ballot),
-            Control::Budget {
-                room_bytes: 1 << 40,
-                is_final: true,
-                wanted_bytes: 3,
-            },
+            Control::Budget,
+            Control::Rooms(Rooms {
+                held: 1,
+                next: 2,
+                most: 1 << 40,
+            }),
+            Control::RoomRequest(3),
         ] {
             let bytes = encode(
                 &mut Vec::new(),

@@ -129,9 +129,9 @@ impl<'a> Disk<'a> {
         self.with_ledger(|ledger, _| ledger.set_goals(goals));
     }
 
-    /// Lets the files exceed a configured budget by `bytes`.
-    pub(crate) fn set_loan(&mut self, bytes: u64) {
-        self.with_ledger(|ledger, _| ledger.set_loan(bytes));
+    /// See [`Sink::free_disk_bytes`].
+    pub(crate) fn free_disk_bytes(&self) -> Option<u64> {
+        self.out.free_disk_bytes()
     }
 
     /// Keeps the ballast from giving up space for `file`, in place of the last such file.

@@ -61,8 +61,8 @@ pub(crate) struct LogUsage {
 /// What a log needs to continue.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogNeeds {
-    /// The [room](crate::budget) beyond the state with which the log runs at full speed.
-    pub wanted_room: u64,
+    /// The [allowance](Disk::allowance) with which the log runs at full speed.
+    pub wanted_bytes: u64,
     /// Set if the next record waits for this much [allowance](Disk::allowance).
     pub blocked_bytes: Option<u64>,
     /// The disk space that the log takes even when it is empty.

@@ -2,7 +2,7 @@
 //!
 //! The node's files and its [`Ballast`] together are the space that the node *holds*. An allocation
 //! takes new space from the disk if it can, so that a large disk costs no extra writes. If the disk
-//! refuses, or the node would exceed a configured budget, the ballast shrinks by the allocation first.
+//! refuses, or the node would exceed its limit, the ballast shrinks by the allocation first.
 //!
 //! The ledger delays operations, but refuses none. Its users ask for the
 //! [allowance](Ledger::allowance) before they start to write.
@@ -37,18 +37,19 @@ pub(crate) struct Goals {
     pub ballast_bytes: u64,
     /// The free space that only a boot or a compaction may use.
     pub reserved_bytes: u64,
-    /// The same for the part of a configured budget that no file takes.
+    /// The same for the part of the limit that no file takes.
     pub reserved_of_limit: u64,
+    /// The most space that the node holds, or `None` to keep the present limit.
+    pub limit_bytes: Option<u64>,
 }
 
 /// The sizes of a node's files, and the operations that change them.
 #[derive(Clone, Debug)]
 pub(crate) struct Ledger {
     pub formula: Formula,
-    /// The configured budget, plus `loan_bytes`.
-    limit_bytes: Option<u64>,
-    /// The space beyond a configured budget for files that were written under a larger one.
-    loan_bytes: u64,
+    /// The configured budget. With one, the limit also holds after a power loss.
+    pub budget_bytes: Option<u64>,
+    limit_bytes: u64,
     goals: Goals,
     ballast: Ballast,
     /// A file that the node can do without, and that gets no space from the ballast.
@@ -112,13 +113,13 @@ fn counts(file: FileName) -> bool {
 }
 
 impl Ledger {
-    pub(crate) fn new(formula: Formula, limit_bytes: Option<u64>) -> Self {
+    pub(crate) fn new(formula: Formula, budget_bytes: Option<u64>) -> Self {
         Self {
             formula,
-            limit_bytes,
-            loan_bytes: 0,
+            budget_bytes,
+            limit_bytes: budget_bytes.unwrap_or(u64::MAX),
             goals: Goals::default(),
-            ballast: Ballast::new(formula.block_bytes, limit_bytes.is_some()),
+            ballast: Ballast::new(formula.block_bytes, budget_bytes.is_some()),
             optional: None,
             files: BTreeMap::new(),
             used_bytes: 0,
@@ -138,27 +139,25 @@ impl Ledger {
         }
     }
 
-    pub(crate) const fn limit_bytes(&self) -> Option<u64> {
+    pub(crate) const fn limit_bytes(&self) -> u64 {
         self.limit_bytes
     }
 
-    pub(crate) const fn loan_bytes(&self) -> u64 {
-        self.loan_bytes
+    /// Whether the disk has refused space, and has not granted any since.
+    pub(crate) const fn is_refused(&self) -> bool {
+        self.ballast.is_refused()
     }
 
-    pub(super) fn set_loan(&mut self, bytes: u64) {
-        let old = std::mem::replace(&mut self.loan_bytes, bytes);
-        self.limit_bytes = self.limit_bytes.map(|it| (it - old).saturating_add(bytes));
+    /// Returns the part of a limit that the files take. Two blocks stay for the name of the ballast and for a
+    /// `halt-` file.
+    pub(crate) const fn taken_bytes(&self) -> u64 {
+        self.used_bytes + self.unknown_bytes + 2 * self.formula.file_bytes(1)
     }
 
-    /// Whether the files are assumed to take space that they may not take, because a length is unknown.
-    pub(crate) const fn has_unknown_bytes(&self) -> bool {
-        self.unknown_bytes > 0
-    }
-
-    /// Whether a configured budget keeps the node from space that the disk may have.
-    pub(crate) fn is_bound_by_limit(&self) -> bool {
-        self.limit_bytes.is_some() && !self.ballast.is_refused()
+    /// Returns an upper bound on the space that the disk has given to the node.
+    pub(crate) fn owned_bytes(&self) -> u64 {
+        let removing: u64 = self.removing.iter().map(|it| it.2).sum();
+        self.taken_bytes() + self.ballast.extent_bytes() + removing
     }
 
     pub(crate) const fn ballast_bytes(&self) -> u64 {
@@ -171,10 +170,10 @@ impl Ledger {
 
     /// Returns the least and the most space that the node holds.
     pub(crate) fn held_bytes(&self) -> (u64, u64) {
-        let files = if self.is_bound_by_limit() {
-            self.used_bytes
-        } else {
+        let files = if self.is_refused() {
             self.written_bytes
+        } else {
+            self.used_bytes
         };
         (
             files + self.ballast_bytes(),
@@ -182,11 +181,9 @@ impl Ledger {
         )
     }
 
-    /// Returns the part of a configured budget that no file takes. Two blocks stay for the name of the
-    /// ballast and for a `halt-` file.
-    pub(crate) fn unused_of_limit(&self) -> u64 {
-        let taken = self.used_bytes + self.unknown_bytes + 2 * self.formula.file_bytes(1);
-        (self.limit_bytes).map_or(u64::MAX, |limit| limit.saturating_sub(taken))
+    /// Returns the part of the limit that no file takes.
+    pub(crate) const fn unused_of_limit(&self) -> u64 {
+        self.limit_bytes.saturating_sub(self.taken_bytes())
     }
 
     /// Returns the space that the node can count on: the ballast, and the space of removed files that the
@@ -199,7 +196,7 @@ impl Ledger {
         free.min(self.unused_of_limit())
     }
 
-    /// Whether the disk or the configured budget keeps the ballast from its goal.
+    /// Whether the disk or the limit keeps the ballast from its goal.
     pub(crate) fn is_exhausted(&self) -> bool {
         let is_at_limit = self.ballast_bytes() + self.formula.block_bytes > self.unused_of_limit();
         (self.ballast.is_refused() || is_at_limit)
@@ -249,7 +246,17 @@ impl Ledger {
         self.optional = Some(file);
     }
 
-    pub(super) const fn set_goals(&mut self, goals: Goals) {
+    pub(super) fn set_goals(&mut self, goals: Goals) {
+        self.limit_bytes = goals.limit_bytes.unwrap_or(self.limit_bytes);
+        if goals.limit_bytes.is_some()
+            && self.ballast_bytes() / 5 * 4 > goals.ballast_bytes + self.formula.block_bytes
+        {
+            self.ballast.limit_to(
+                goals
+                    .ballast_bytes
+                    .next_multiple_of(self.formula.block_bytes),
+            );
+        }
         self.goals = goals;
     }
 
@@ -294,7 +301,7 @@ impl Ledger {
                 let space = self
                     .replace(file, None)
                     .map(|it| self.formula.file_bytes(it.length));
-                self.removed_bytes += self.limit_bytes.and(space).unwrap_or(0);
+                self.removed_bytes += self.budget_bytes.and(space).unwrap_or(0);
                 self.removing.retain(|it| it.1 != file);
                 self.removing.push((id, file, space.unwrap_or(0)));
                 return out.submit_as(id, op);
@@ -321,7 +328,7 @@ impl Ledger {
         }
         let debit = self.used_bytes - before;
         self.has_overdraft |=
-            was_within_limit && self.limit_bytes.is_some_and(|it| self.used_bytes > it);
+            was_within_limit && self.budget_bytes.is_some() && self.used_bytes > self.limit_bytes;
         let allocation = Allocation {
             id,
             op,
@@ -377,9 +384,13 @@ impl Ledger {
         // On a full disk, the ballast must not take back the space that it has given up.
         let yields = !self.waiting.is_empty() || self.running.iter().any(|it| it.refusals > 0);
         let block = self.formula.block_bytes;
-        let target = self
-            .goals
-            .ballast_bytes
+        // Only a write shows that a disk has space again.
+        let test = if self.is_refused() {
+            self.ballast_bytes() + block
+        } else {
+            0
+        };
+        let target = (self.goals.ballast_bytes.max(test))
             .next_multiple_of(block)
             .min(available - available % block);
         self.ballast.advance(if yields { 0 } else { target }, out);
@@ -544,7 +555,11 @@ impl Ledger {
         }
         // Until every length is known, a configured budget has no space beyond the ballast.
         self.unknown_bytes = 0;
-        if !is_complete && self.limit_bytes.is_some() {
+        // Under a lowered budget, the node keeps the space that it holds until it has compacted its files.
+        if was_measuring {
+            self.limit_bytes = self.limit_bytes.max(self.used_bytes + self.ballast_bytes());
+        }
+        if !is_complete && self.budget_bytes.is_some() {
             self.unknown_bytes = self
                 .unused_of_limit()
                 .saturating_sub(self.ballast.extent_bytes());

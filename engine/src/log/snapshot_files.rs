@@ -17,6 +17,7 @@ use crate::ids::Slot;
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
+use crate::log::ledger::Ledger;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::segment::{number_in, numbered_name};
 use crate::log::snapshot_file::{GROUP_BYTES, SnapshotFile, first_sector, put_group};
@@ -86,6 +87,8 @@ pub(crate) struct SnapshotFiles {
     salvaged: Option<RetainedSnapshot>,
     pending: Option<PendingSnapshot>,
     backoff: Backoff,
+    /// A longer snapshot waits for a larger room, because the node could never replace it.
+    pub max_length: u64,
 }
 
 /// A durable snapshot.
@@ -175,6 +178,7 @@ impl SnapshotFiles {
             salvaged: None,
             pending: None,
             backoff: Backoff::default(),
+            max_length: u64::MAX,
         }
     }
 
@@ -194,7 +198,9 @@ impl SnapshotFiles {
     /// Returns the offset in the state from which the next group is needed, if one is needed now.
     pub(crate) fn wanted_offset(&self, disk: &Disk<'_>) -> Option<u64> {
         let work = self.pending.as_ref().filter(|_| !self.lacks_space(disk))?;
-        matches!(work.step, WriteStep::Waiting).then(|| u64::from(work.groups) * GROUP_BYTES as u64)
+        let fits = work.groups > 0 || work.length <= self.max_length;
+        (fits && matches!(work.step, WriteStep::Waiting))
+            .then(|| u64::from(work.groups) * GROUP_BYTES as u64)
     }
 
     /// Writes the group at the [wanted offset](Self::wanted_offset). Every group is full, except
@@ -448,7 +454,13 @@ impl SnapshotFiles {
     /// Whether a snapshot waits for disk space that only a removal can provide.
     pub(crate) fn lacks_space(&self, disk: &Disk<'_>) -> bool {
         let work = self.pending.as_ref().filter(|work| work.groups == 0);
-        work.is_some_and(|work| Self::space_for(work.length, disk) > disk.potential_free_bytes())
+        work.is_some_and(|work| !self.has_space_for(work.length, disk))
+    }
+
+    /// Whether a state of `length` bytes can be saved, perhaps once the ballast has grown.
+    pub(crate) fn has_space_for(&self, length: u64, disk: &Disk<'_>) -> bool {
+        Self::space_for(length, disk) <= disk.potential_free_bytes()
+            && (length <= self.max_length || !disk.ledger().is_some_and(Ledger::is_exhausted))
     }
 
     /// Removes all snapshots but the newest and those that a peer fetches, and returns where replay starts after

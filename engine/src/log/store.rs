@@ -10,6 +10,7 @@ use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 use self::open::OpenStore;
 use self::repair::Repair;
 use crate::boots::{Boot, BootHistory, BootId, Progress};
+use crate::budget::Rooms;
 use crate::config::Config;
 use crate::contract;
 use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
@@ -98,11 +99,10 @@ enum Phase {
 /// The store's account of its [disk budget](crate::budget).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct SpaceReport {
-    /// The room that the store has secured.
-    pub room: u64,
-    /// The room that the disk space of the ring is worth, or 0 for a log in files. Only accepts can use it.
-    pub ring_room: u64,
-    /// Whether more is wanted, and the disk or the configured budget has no more.
+    pub rooms: Rooms,
+    /// Whether the store is taking the space for a larger room.
+    pub is_growing: bool,
+    /// Whether a larger room is needed, and the disk has no more.
     pub is_final: bool,
     /// Whether the log waits for a compaction.
     pub is_waiting: bool,
@@ -121,8 +121,12 @@ pub(crate) struct Compaction {
     pub is_possible: bool,
     /// The length of a snapshot of the applied state.
     pub state_bytes: u64,
-    /// The room that the store should secure.
+    /// The room that the store must secure, even beyond a configured budget.
+    pub required_room: u64,
+    /// The room that the store should secure, as far as it has offered that room.
     pub wanted_room: u64,
+    /// The number of nodes that may share the disk.
+    pub members: u64,
 }
 
 /// An event that the store reports to the node.
@@ -433,6 +437,7 @@ impl Store {
     #[inline]
     pub(crate) fn poll<P: Probe>(
         &mut self,
+        now: Mono,
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
@@ -440,11 +445,11 @@ impl Store {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        if open.space.polled == Some(compaction) {
+        if open.space.polled == Some(compaction) && now < open.space.measure_at {
             return None;
         }
         let event = (open.finish_repair())
-            .or_else(|| open.manage_space(compaction, disk, probe))
+            .or_else(|| open.manage_space(now, compaction, disk, probe))
             .or_else(|| open.log.poll(disk, probe)?.for_node());
         open.space.polled = event.is_none().then_some(compaction);
         event

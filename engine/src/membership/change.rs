@@ -161,6 +161,11 @@ pub enum ChangeError {
          founders', and that the change names their `member_id`"
     )]
     Unreachable(NodeSet),
+    /// These new voters cannot get the disk space of the [reservation](crate::reservation::Reservation).
+    #[error(
+        "the new voters {0:?} lack the disk space that every voter holds; enlarge their disks, or delete data"
+    )]
+    NoSpace(NodeSet),
     /// The new voters have no quorum without these, which are silent or cannot accept.
     #[error("the new voters have no quorum without {0:?}; bring them back, or force the change")]
     WouldLoseQuorum(NodeSet),

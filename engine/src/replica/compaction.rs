@@ -8,7 +8,6 @@ pub(super) mod downloads;
 pub(super) mod snapshots;
 
 use super::Replica;
-use super::budget::ChunkAdmission;
 use super::prelude::*;
 use crate::roles::executor::snapshot_loader::{LoadError, SnapshotLoader};
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
@@ -202,12 +201,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.snapshots.pending().is_some_and(takes_precedence) {
             return;
         }
-        match (chunk.of.below > chosen).then(|| self.admit_chunk(now, chunk)) {
-            None | Some(ChunkAdmission::Take) => {}
-            Some(ChunkAdmission::Defer) if self.downloads.on_deferred(chunk) => {
-                return self.core.chosen_log.continue_with_source(from, now);
-            }
-            Some(ChunkAdmission::Defer | ChunkAdmission::Refuse) => return,
+        if chunk.of.below > chosen && !self.admits_chunk(now, from, chunk) {
+            return;
         }
         let peers = self.eras.catch_up_sources(&self.core).len();
         match self

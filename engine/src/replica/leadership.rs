@@ -60,7 +60,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     fn best_successor(&self, now: Mono) -> Option<NodeId> {
         let voters = self.core.members.current().voter_nodes();
         let best = |voters| self.profiles.best(now, voters, &self.followers, &self.core);
-        best(self.with_more_room(voters)).or_else(|| best(voters))
+        let (short, _) = self.peers_without_room();
+        best(
+            voters
+                .ascending()
+                .filter(|it| !short.contains(*it))
+                .collect(),
+        )
+        .or_else(|| best(voters))
     }
 
     /// Checks that this leader can hand over to `target`.
@@ -147,15 +154,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Whether this replica's log, disk and state would let it serve as a leader.
     fn is_fit_to_lead(&mut self, now: Mono) -> bool {
         !self.repair.is_running()
-            && !self.is_out_of_space()
+            && !self.lacks_space()
             && !self.digests.is_disputed()
             && !self.disk_hangs(now, SLOW_DISK_TIMEOUTS)
     }
 
     pub(super) fn announce_profile_if_due(&mut self, now: Mono) {
         if self.profiles.take_due(now, &mut self.core) {
-            // A leader with a smaller disk than its peers would soon hand over again.
-            let is_healthy = self.is_fit_to_lead(now) && !self.is_low_on_space();
+            let is_healthy = self.is_fit_to_lead(now);
             self.profiles.announce(is_healthy, &mut self.core);
             self.consider_handover(now);
         }

@@ -189,9 +189,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Forgets the greeting of a peer that has restarted, possibly with another version.
     pub(crate) fn on_peer_restart(&mut self, peer: NodeId) {
         self.greetings.forget(peer);
-        if let Some(budget) = &mut self.budget {
-            budget.peers.forget(peer);
-        }
         self.profiles.forget(peer, &mut self.core);
     }
 
@@ -201,8 +198,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     fn send_hello(&mut self, peer: NodeId, wants_reply: bool) {
-        let is_healthy = !self.repair.is_running() && !self.is_out_of_space();
-        self.report_room(Destination::One(peer));
+        let is_healthy = !self.repair.is_running() && !self.lacks_space();
+        self.report_rooms(Destination::One(peer));
         let (eras, core) = (&self.eras, &mut self.core);
         let hello = self
             .greetings
@@ -371,7 +368,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Proposes the pending change if nothing is in its way, and refuses it if a member that it needs
     /// has been silent for too long.
     fn advance_change(&mut self, now: Mono, fx: &mut Effects) {
-        if let Some(next) = self.changes.poll(now, &self.greetings, &mut self.core) {
+        let short = self.peers_without_room();
+        if let Some(next) = self
+            .changes
+            .poll(now, &self.greetings, short, &mut self.core)
+        {
             self.propose_change(now, next, fx);
         }
     }

@@ -48,7 +48,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 proposer.take(fitting.count())
             }
         };
-        self.close_gate(gate, (!commands.is_empty()).then_some(slot));
+        self.close_gate(now, gate, (!commands.is_empty()).then_some(slot));
         let (proposer, machine) = (&mut self.core.proposer, self.executor.machine());
         let has_unprepared = proposer.commands().any(|it| needs_preparation(it, machine));
         proposer.has_unprepared = has_unprepared;
@@ -70,7 +70,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         gate: &mut Gate,
         fx: &mut Effects,
     ) -> Vec<QueuedCommand> {
-        let may_grow = self.may_grow(now);
+        let may_grow = self.may_grow();
         let mut prepared = self
             .executor
             .machine_mut()

@@ -11,10 +11,11 @@ pub(super) mod page_window;
 use super::membership::apply_change;
 use super::prelude::*;
 use super::validate::SLOT_DISTANCE;
-use super::{ANY_SNAPSHOT, HUNG_DISK_TIMEOUTS, Replica};
+use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::codec::command::commands;
 use crate::outbox::{Ack, AfterPromise};
 use crate::roles::acceptor::AcceptDecision;
+use crate::roles::executor::EngineCommand;
 use crate::roles::proposer::QueuedCommand;
 
 /// A round number that no heartbeat uses, so a reply with this round confirms no read.
@@ -49,7 +50,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                         .core
                         .proposer
                         .batch_while(now, fits, &mut self.core.probe);
-                    self.close_gate(gate, batch.as_ref().map(|(slot, _)| *slot));
+                    self.close_gate(now, gate, batch.as_ref().map(|(slot, _)| *slot));
                     batch
                 }
             };
@@ -121,17 +122,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if ballot >= self.core.promised() && self.freshness.on_accept(ballot, chosen_below) {
             self.follow(now, from, ballot, fx);
         }
-        let mut is_declined = false;
-        if !self.has_room_for(&value) && ballot >= self.core.promised() {
-            // Applied values take less room than unapplied ones.
+        let mut fits = ballot < self.core.promised() || self.has_room_for(slot, &value);
+        if !fits {
+            // The leader's window starts at its commit index.
             self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
+            self.apply_chosen_up_to(now, value.0.len() + 1, fx);
             if ballot.era() < self.core.members.era() {
                 return;
             }
-            is_declined = slot >= self.applied()
-                && !self.makes_room_for(now, (ballot, slot), &value, chosen_below);
+            self.make_room_for(now, slot, &value);
+            fits = self.has_room_for(slot, &value);
         }
-        if !is_declined {
+        if fits {
             self.process_accept(now, from, ballot, slot, value, fx);
         }
         if ballot >= self.core.promised() {
@@ -233,7 +235,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         self.core.assert_leader_holds_promise(ballot);
         self.commands.assert_no_request_lost(ballot, &self.core);
-        self.repeat_reports(now, ballot.node);
+        self.request_rooms(now);
         let round = self.reads.start_round(now, &mut self.core);
         self.core.proposer.on_heartbeat(round);
         self.followers.on_heartbeat(now, round, &self.core);
@@ -279,7 +281,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !hangs && (!self.repair.is_running() || chosen_below >= reported_below) {
             self.core.reply_to_leader(now, ballot, round, fx);
         }
-        self.repeat_reports(now, from);
+        self.maintain_budget(now, fx);
         self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
         let (repair, core) = (&mut self.repair, &mut self.core);
         if repair.advance(ballot, reported_below, &mut self.ballots, core, fx) {
@@ -367,7 +369,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return;
         }
         // A repair ends with a snapshot in any case, and cannot compact its log before.
-        let is_postponed = self.is_log_waiting()
+        let is_postponed = self.postpones_values()
             || (self.budget.is_some() && self.repair.is_running() && !self.snapshots.is_writing());
         self.log
             .log_learned((slot, &value), is_postponed, &mut self.core, fx);
@@ -477,11 +479,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             }
         };
         let (pending, executor, core) = (&mut self.commands, &mut self.executor, &mut self.core);
-        if let Some(next) = change {
-            apply_change(slot, next, executor, &core.probe);
-            if let Some(error) = executor.machine().io_error() {
-                return core.halt_for_machine(error, fx);
+        match change {
+            Some(EngineCommand::Change(next)) => {
+                apply_change(slot, next, executor, &core.probe);
+                if let Some(error) = executor.machine().io_error() {
+                    return core.halt_for_machine(error, fx);
+                }
             }
+            Some(EngineCommand::Reserve(next)) => executor.set_reservation(next),
+            None => {}
         }
         pending.bug_noop_consumes_reply(slot, value, &mut core.probe, fx);
         if !pending.bug_hash_order_leaks(slot, value, executor, core, fx) {
@@ -495,6 +501,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 }
             }
         }
+        executor.end_slot();
         core.probe.fact(|| Fact::Applied {
             slot,
             value: value.clone(),
@@ -516,13 +523,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let stays = self.core.bug_leader_below_truncation_stays();
         let (log, probe) = (&mut self.core.chosen_log, &mut self.core.probe);
         if !stays && let Some(source) = log.start_request(now, peers.clone(), probe) {
-            let request = match self.downloads.next_request(from, peers.count()) {
-                Message::CatchUp { from } if self.has_outgrown_disk() => Message::FetchSnapshot {
-                    below: from,
-                    at: ANY_SNAPSHOT,
-                },
-                request => request,
-            };
+            let request = self.downloads.next_request(from, peers.count());
             if !matches!(request, Message::CatchUp { .. })
                 || self.pages.needs_request(now, source, from, is_retry)
             {
@@ -540,9 +541,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Replies with the chosen values from `slot` on, or offers a snapshot if `slot` is compacted.
-    pub(super) fn on_catch_up(&mut self, now: Mono, from: NodeId, slot: Slot, fx: &mut Effects) {
+    pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
         if slot < self.core.chosen_log.first() {
-            self.take_smaller_snapshot(now, from, slot, fx);
             if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
                 self.snapshots.send(from, None, &mut self.core, fx);
             }
@@ -574,18 +574,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             }
             self.pages.extend(first, &mut values);
         }
-        let is_logging = !self.is_log_waiting();
+        let is_logging = !self.postpones_values();
         if is_logging && self.core.is_backlog_full() {
             return;
         }
         let below = self.core.chosen_below();
-        let (count, mut bytes) = (values.len(), 0);
+        let count = values.len();
         let mut slot = self.core.bug_late_catch_up_reply_shifted(first, count);
         for value in values {
-            if !self.can_learn(now, slot, &value, bytes) {
-                break;
-            }
-            bytes += value.0.len() as u64;
             self.learn(now, slot, value, fx);
             slot = slot.next();
         }
@@ -605,7 +601,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             None => {}
         }
         self.apply_chosen(now, fx);
-        if round_trip.is_some() && slot.since(first) == count as u64 {
+        if round_trip.is_some() {
             let slots = (slot.max(self.core.chosen_below()), chosen_below);
             self.pages.fill(now, slots, page_slots, fx);
         }

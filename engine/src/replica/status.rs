@@ -45,6 +45,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             },
             repair: self.repair.status(),
             is_low_on_space: self.is_low_on_space(),
+            reservation: self.reservation(),
+            lacks_space: self.lacks_space(),
             verified_index: self.digests.verified(),
             disputed_index: self.digests.disputed(),
             statistics: Statistics {

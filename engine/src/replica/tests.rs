@@ -88,7 +88,7 @@ fn oversized_catch_up_reply_fails_an_assertion() {
     let value = || Value([0].into());
     librarian.push(Slot(0), value(), &mut replica.core.probe);
     acceptor.store_accept(BALLOT, Slot(1), value(), Lsn(1), &mut replica.core.probe);
-    replica.on_catch_up(NOW, NodeId(1), Slot(0), &mut fx);
+    replica.on_catch_up(NodeId(1), Slot(0), &mut fx);
 }
 
 #[test]

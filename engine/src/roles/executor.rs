@@ -5,6 +5,7 @@
 //! from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
 
 mod cached_result;
+mod eviction;
 mod injected;
 mod lru;
 
@@ -28,6 +29,7 @@ use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
 use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
+use crate::reservation::Reservation;
 use crate::sorted::SortedDeque;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
@@ -39,6 +41,7 @@ use injected::{
 };
 use lru::SessionLru;
 use snapshot_format::{MIN_REPLY_BYTES, MIN_SESSION_BYTES, REGISTRATION_BYTES};
+pub(crate) use versions::EngineCommand;
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.
@@ -175,12 +178,14 @@ pub enum CommandOutcome {
     Gone,
 }
 
-/// The state machine, the client sessions and the membership, as of the applied index.
+/// The state machine, the client sessions, the membership and the reservation, as of the applied index.
 #[derive(Clone, Hash, Debug)]
 pub struct Executor<M> {
     machine: M,
     /// `None` while the cluster has its founding membership.
     membership: Option<Arc<Membership>>,
+    /// `None` until the first one is applied.
+    reservation: Option<Reservation>,
     sessions: Table<SessionId, Session>,
     lru: SessionLru,
     /// The sessions without a command yet, by registration. A repeated registration gets the same
@@ -210,22 +215,12 @@ impl<M> Executor<M> {
 }
 
 impl<M: StreamingStateMachine> Executor<M> {
-    /// Returns the length of the cached results that a command of `session` with `answered_below` drops.
-    pub(crate) fn acknowledged_bytes(&self, session: SessionId, answered_below: Sequence) -> u64 {
-        let replies = self
-            .sessions
-            .get(&session)
-            .into_iter()
-            .flat_map(|it| it.replies.iter());
-        let dropped = replies.take_while(|(sequence, _)| *sequence < answered_below);
-        dropped.map(|(_, reply)| reply.result.len() as u64).sum()
-    }
-
     /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
         Self {
             machine,
             membership: None,
+            reservation: None,
             sessions: Table::default(),
             lru: SessionLru::default(),
             unused: BTreeMap::new(),

@@ -4,22 +4,41 @@ use synod_engine::config::Config;
 use synod_engine::ids::{NodeId, SessionId};
 use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
-use synod_engine::membership::{MemberId, MembershipChange};
+use synod_engine::membership::{ChangeError, ClusterVersion, MemberId, MembershipChange};
 use synod_engine::message::{Outcome, Request};
 use synod_engine::notification::Notification;
 use synod_engine::options::Options;
 
+use crate::directory::Directory;
 use crate::harness::{Cluster, config, config_of, write};
 
 const KIB: usize = 1024;
+/// The budget for a state of 40 KiB.
+const SMALLEST: usize = 160 * KIB;
 
 fn with_capacity(config: impl Fn(u8) -> Config, bytes: usize) -> (Cluster, SessionId) {
-    let mut cluster = Cluster::format(config);
-    for machine in &mut cluster.machines {
-        machine.directory.capacity = Some(bytes);
-    }
+    with_capacities(ClusterVersion::LATEST, config, &[bytes; 3])
+}
+
+/// Starts a cluster at `version`, on disks of these sizes.
+fn with_capacities(
+    version: ClusterVersion,
+    config: impl Fn(u8) -> Config,
+    capacities: &[usize],
+) -> (Cluster, SessionId) {
+    let directory = |node: u8| {
+        let mut directory = Directory::formatted(&config(node));
+        directory.capacity = Some(capacities[usize::from(node)]);
+        directory
+    };
+    let mut cluster = Cluster::open(&config, directory);
     cluster.run(0);
     cluster.step(0, Input::Campaign);
+    assert_eq!(cluster.raise_version_to(version), Ok(()));
+    cluster
+        .machines
+        .iter_mut()
+        .for_each(|it| it.notifications.clear());
     let session = cluster.register();
     (cluster, session)
 }
@@ -44,8 +63,7 @@ fn assert_values(cluster: &mut Cluster, writes: u64, keys: u64) {
 #[test]
 fn disk_pressure_compacts_the_log_without_scheduled_snapshots() {
     for nodes in [1, 2, 3] {
-        // The budget for a state of 40 KiB.
-        let (mut cluster, session) = with_capacity(config_of(nodes), 144 * KIB);
+        let (mut cluster, session) = with_capacity(config_of(nodes), SMALLEST);
         for sequence in 0..600 {
             assert!(put(&mut cluster, session, sequence, 40), "{sequence}");
         }
@@ -88,7 +106,7 @@ fn writes_that_outgrow_the_disk_are_refused_and_reads_continue() {
     let (mut cluster, session) = with_capacity(config, 256 * KIB);
     let refused = (0..1000).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
     let writes = refused.expect("the state cannot grow beyond the disk");
-    assert!(writes > 90, "only {writes} KiB fit");
+    assert!(writes > 85, "only {writes} KiB fit");
     assert_values(&mut cluster, writes, 1000);
     (0..3).for_each(|node| cluster.start(node));
     assert_values(&mut cluster, writes, 1000);
@@ -98,13 +116,27 @@ fn writes_that_outgrow_the_disk_are_refused_and_reads_continue() {
     assert!(put(&mut cluster, session, writes, 1000));
 }
 
+/// Lets another program take the ballast of `node`, and all other space.
+fn lose_space(cluster: &mut Cluster, node: usize) {
+    let directory = &mut cluster.machines[node].directory;
+    let ballast = directory.names("reserve-")[0];
+    directory.file(ballast).clear();
+    directory.capacity = Some(directory.used());
+    cluster.start(node);
+}
+
 #[test]
-fn leader_with_a_full_disk_is_replaced() {
-    let (mut cluster, session) = with_capacity(config, 100_000 * KIB);
-    cluster.machines[0].directory.capacity = Some(100 * KIB);
-    for sequence in 0..200 {
-        assert!(put(&mut cluster, session, sequence, 1000), "{sequence}");
-    }
+fn voter_that_has_lost_its_space_counts_as_failed_until_space_returns() {
+    let (mut cluster, session) = with_capacity(config, PLENTY);
+    assert!((0..100).all(|sequence| put(&mut cluster, session, sequence, 100)));
+    lose_space(&mut cluster, 0);
+    assert!((100..400).all(|sequence| put(&mut cluster, session, sequence, 100)));
+    assert!(cluster.node(0).is_low_on_space() && !cluster.node(1).is_low_on_space());
+    cluster.machines[0].directory.capacity = None;
+    cluster.run(2000);
+    cluster.kill(1);
+    assert!(put(&mut cluster, session, 400, 100));
+    assert!(!cluster.node(0).is_low_on_space());
 }
 
 #[test]
@@ -140,12 +172,9 @@ fn named_refusals(cluster: &Cluster) -> usize {
 }
 
 /// Fills disks of these sizes with new keys. Returns the number of keys that were acknowledged.
-fn filled(capacities: &[usize]) -> (Cluster, u64) {
-    let nodes = capacities.len() as u8;
-    let (mut cluster, session) = with_capacity(config_of(nodes), PLENTY);
-    for (machine, capacity) in cluster.machines.iter_mut().zip(capacities) {
-        machine.directory.capacity = Some(*capacity);
-    }
+fn filled(version: ClusterVersion, capacities: &[usize]) -> (Cluster, u64) {
+    let (mut cluster, session) =
+        with_capacities(version, config_of(capacities.len() as u8), capacities);
     let refused = (0..1000).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
     (
         cluster,
@@ -191,32 +220,25 @@ fn assert_rests(cluster: &mut Cluster) {
 #[test]
 fn full_cluster_names_the_cause_rests_and_takes_deletions() {
     const SMALL: usize = 256 * KIB;
-    let layouts: [&[usize]; 4] = [&[SMALL], &[SMALL; 2], &[SMALL; 3], &[PLENTY, SMALL, SMALL]];
-    for capacities in layouts {
-        let (mut cluster, keys) = filled(capacities);
+    let layouts: [&[usize]; 4] = [&[SMALL], &[SMALL; 2], &[SMALL; 3], &[PLENTY, PLENTY, SMALL]];
+    let raised = layouts.map(|it| (ClusterVersion::LATEST, it));
+    // Before the raise, only the leader's disk counts.
+    let older = layouts[..3].iter().map(|it| (ClusterVersion::THIRD, *it));
+    for (version, capacities) in older.chain(raised) {
+        let (mut cluster, keys) = filled(version, capacities);
         assert!(named_refusals(&cluster) > 0, "{capacities:?}");
-        assert_eq!(elections(&cluster), 1, "{capacities:?}");
+        assert_eq!(elections(&cluster), 0, "{capacities:?}");
         assert_rests(&mut cluster);
         assert_deletions_make_room(&mut cluster, keys / 2);
     }
 }
 
 #[test]
-fn shortage_that_compaction_or_an_election_ends_is_not_named() {
-    for (capacities, keys) in [([144 * KIB; 3], 40), ([100 * KIB, PLENTY, PLENTY], 1000)] {
-        let (mut cluster, session) = with_capacity(config, PLENTY);
-        for (machine, capacity) in cluster.machines.iter_mut().zip(capacities) {
-            machine.directory.capacity = Some(capacity);
-        }
-        assert!((0..300).all(|sequence| put(&mut cluster, session, sequence, keys)));
-        let is_low = count(&cluster, |it| *it == Notification::SpaceLow) > 0;
-        assert_eq!(
-            is_low,
-            keys == 1000,
-            "only one of the states outgrows a disk"
-        );
-        assert_eq!(named_refusals(&cluster), 0, "{capacities:?}");
-    }
+fn shortage_that_compaction_ends_is_not_named() {
+    let (mut cluster, session) = with_capacity(config, SMALLEST);
+    assert!((0..300).all(|sequence| put(&mut cluster, session, sequence, 40)));
+    assert_eq!(count(&cluster, |it| *it == Notification::SpaceLow), 0);
+    assert_eq!(named_refusals(&cluster), 0);
 }
 
 #[test]
@@ -249,21 +271,22 @@ fn snapshot_that_cannot_fit_waits_for_deletions_or_a_larger_disk() {
 }
 
 #[test]
-fn follower_whose_snapshot_cannot_fit_fetches_a_smaller_one() {
+fn follower_whose_disk_has_shrunk_fetches_a_smaller_snapshot() {
     let (mut cluster, session) = with_capacity(config, PLENTY);
-    cluster.machines[2].directory.capacity = Some(128 * KIB);
+    cluster.kill(2);
     assert!((0..300).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    (0..2).for_each(|node| cluster.step(node, Input::Snapshot));
+    assert!(put(&mut cluster, session, 300, 1000));
+    (0..2).for_each(|node| cluster.step(node, Input::Snapshot));
+    cluster.machines[2].directory.capacity = Some(SMALLEST);
+    cluster.start(2);
     cluster.run(2000);
     assert!(cluster.node(2).is_low_on_space());
-    cluster.drops = |_, to, _| to.0 == 2;
-    assert_deletions_make_room(&mut cluster, 290);
-    for sequence in 300..302 {
-        (0..2).for_each(|node| cluster.step(node, Input::Snapshot));
-        assert!(put(&mut cluster, session, sequence, 1000));
-    }
-    cluster.drops = |_, _, _| false;
-    cluster.run(5000);
+    assert_deletions_make_room(&mut cluster, 295);
+    cluster.run(10_000);
     assert!(!cluster.node(2).is_low_on_space());
+    cluster.kill(0);
+    assert!(put(&mut cluster, session, 301, 1));
 }
 
 #[test]
@@ -302,34 +325,95 @@ fn deletion_gets_past_a_full_window_that_the_followers_ignore() {
 }
 
 #[test]
-fn quorum_with_a_lagging_member_on_a_full_disk_takes_deletions() {
-    for others in [PLENTY, 400 * KIB] {
-        let (mut cluster, session) = with_capacity(config, others);
-        cluster.machines[2].directory.capacity = Some(256 * KIB);
-        assert!((0..90).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+fn state_stays_within_the_disk_of_a_voter_that_is_down() {
+    for restarts in [false, true] {
+        let (mut cluster, session) =
+            with_capacities(ClusterVersion::LATEST, config, &[PLENTY, PLENTY, 256 * KIB]);
+        assert!(put(&mut cluster, session, 0, 1000));
         cluster.kill(2);
-        let mut keys = 90;
-        while keys < 200 && put(&mut cluster, session, keys, 1000) {
-            (0..2).for_each(|node| cluster.step(node, Input::Snapshot));
-            keys += 1;
-        }
+        (0..2)
+            .filter(|_| restarts)
+            .for_each(|node| cluster.start(node));
+        let keys = (1..1000)
+            .find(|sequence| !put(&mut cluster, session, *sequence, 1000))
+            .unwrap();
+        let status = cluster.node(0).status(Default::default()).unwrap();
+        assert_eq!(status.reservation.limited_by, Some(NodeId(2)));
+        assert!((80..110).contains(&keys), "{keys}");
         cluster.start(2);
         cluster.kill(0);
-        cluster.run(5000);
-        assert!(cluster.node(2).is_low_on_space(), "{others}");
-
         assert_deletions_make_room(&mut cluster, keys - 20);
-        assert!(!cluster.node(2).is_low_on_space(), "{others}");
     }
 }
 
-fn with_large_batches(capacity: usize) -> (Cluster, SessionId) {
-    let config = |node| Config {
+#[test]
+fn space_returns_when_the_state_has_shrunk() {
+    let (mut cluster, session) = with_capacity(config, PLENTY);
+    assert!((0..900).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    let ballast = |cluster: &mut Cluster| {
+        let directory = &mut cluster.machines[1].directory;
+        directory.file(directory.names("reserve-")[0]).len()
+    };
+    assert!(ballast(&mut cluster) > 900 * KIB);
+    delete_keys(&mut cluster, 900);
+    cluster.run(5000);
+    assert!(
+        ballast(&mut cluster) < 200 * KIB,
+        "{}",
+        ballast(&mut cluster)
+    );
+}
+
+#[test]
+fn cached_replies_give_way_to_data_and_their_retries_do_not_run() {
+    let (mut cluster, session) = with_capacity(config, 256 * KIB);
+    assert!(put(&mut cluster, session, 0, 1000));
+    let read = |cluster: &mut Cluster, nonce| match cluster
+        .send_with_retries(&Request::Register { nonce })
+    {
+        Some(Outcome::Registered(reader)) => {
+            let request = write(reader, 0, Operation::Get { key: b"0" });
+            assert!(matches!(
+                cluster.send_with_retries(&request),
+                Some(Outcome::Done { .. })
+            ));
+            request
+        }
+        other => panic!("the registration ended with {other:?}"),
+    };
+    let reads: Vec<_> = (100..160).map(|nonce| read(&mut cluster, nonce)).collect();
+    assert!((1..70).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    (0..3).for_each(|node| cluster.start(node));
+    assert_eq!(
+        cluster.send_with_retries(&reads[0]),
+        Some(Outcome::SessionGone)
+    );
+}
+
+#[test]
+fn small_learner_blocks_no_write_and_is_not_promoted() {
+    let (mut cluster, session) = with_capacity(config, PLENTY);
+    let learner = cluster.format_new_member(3);
+    cluster.machines[3].directory.capacity = Some(SMALLEST);
+    let change = |cluster: &Cluster| MembershipChange::of(cluster.node(0).membership().unwrap());
+    assert_eq!(
+        cluster.reconfigure(&change(&cluster).with_learner(learner)),
+        Ok(())
+    );
+    assert!((0..200).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    let refusal = ChangeError::NoSpace([NodeId(3)].into_iter().collect());
+    assert_eq!(
+        cluster.reconfigure(&change(&cluster).with_voter(learner)),
+        Err(refusal)
+    );
+}
+
+fn large_batches(node: u8) -> Config {
+    Config {
         segment_bytes: 512 << 10,
         batch_bytes: 256 << 10,
         ..config(node)
-    };
-    with_capacity(config, capacity)
+    }
 }
 
 fn put_large(cluster: &mut Cluster, session: SessionId, sequence: u64) -> bool {
@@ -342,7 +426,7 @@ fn put_large(cluster: &mut Cluster, session: SessionId, sequence: u64) -> bool {
 #[test]
 fn value_that_no_quorum_can_log_is_refused_and_smaller_ones_continue() {
     for of_leader in [160 * KIB, PLENTY] {
-        let (mut cluster, session) = with_large_batches(160 * KIB);
+        let (mut cluster, session) = with_capacity(large_batches, 160 * KIB);
         cluster.machines[0].directory.capacity = Some(of_leader);
         assert!(
             !put_large(&mut cluster, session, 0) && named_refusals(&cluster) > 0,
@@ -360,7 +444,8 @@ fn value_that_no_quorum_can_log_is_refused_and_smaller_ones_continue() {
 
 #[test]
 fn large_value_is_committed_with_followers_that_know_no_room() {
-    let (mut cluster, session) = with_large_batches(PLENTY);
+    let (mut cluster, session) =
+        with_capacities(ClusterVersion::FIRST, large_batches, &[PLENTY; 3]);
     for node in [1, 2] {
         cluster.machines[node].options = Options::first_version();
         cluster.start(node);
@@ -370,7 +455,7 @@ fn large_value_is_committed_with_followers_that_know_no_room() {
 
 #[test]
 fn full_cluster_transfers_its_leadership_and_replaces_a_member() {
-    let (mut cluster, _) = filled(&[256 * KIB; 3]);
+    let (mut cluster, _) = filled(ClusterVersion::LATEST, &[256 * KIB; 3]);
     cluster.run(2000);
     assert!((0..3).all(|node| cluster.node(node).is_low_on_space()));
     let target = Some(NodeId(1));
@@ -379,7 +464,7 @@ fn full_cluster_transfers_its_leadership_and_replaces_a_member() {
     });
     assert_eq!(transfer.ok(), target);
     cluster.run(100);
-    assert_eq!(elections(&cluster), 2);
+    assert_eq!(elections(&cluster), 1);
 
     let new = cluster.format_new_member(2);
     let [first, second] = [0, 1].map(|node| MemberId::founder(NodeId(node)));
@@ -397,7 +482,10 @@ fn node_whose_budget_is_lowered_below_its_state_deletes_and_returns_to_the_budge
             cluster.machines[node].options.disk_budget_bytes = Some(BUDGET as u64);
             cluster.start(node);
         }
-        assert!(!put(&mut cluster, session, keys, 1000), "{keys}");
+        // The reservation stays, but does not rise.
+        let refused =
+            (keys..2 * keys).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
+        let keys = refused.expect("the budget limits the state");
         let session = delete_keys(&mut cluster, keys - 20);
         assert!((keys..keys + 300).all(|sequence| put(&mut cluster, session, sequence, 10)));
         for machine in &cluster.machines {

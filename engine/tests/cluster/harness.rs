@@ -65,6 +65,19 @@ pub struct Machine {
     pub notifications: Vec<Notification>,
 }
 
+/// Collects a node's outputs, and tells it the free space of its directory.
+struct DiskSink<'a>(Outputs, &'a Directory);
+
+impl synod_engine::io::Sink for DiskSink<'_> {
+    fn push(&mut self, output: Output) {
+        self.0.push(output);
+    }
+
+    fn free_disk_bytes(&self) -> Option<u64> {
+        Some(self.1.capacity?.saturating_sub(self.1.used()) as u64)
+    }
+}
+
 /// The machines, the network between them and the clock.
 #[derive(Clone)]
 pub struct Cluster {
@@ -213,8 +226,8 @@ impl Cluster {
 
     /// Passes one input to the node, unless the node is down.
     pub fn step(&mut self, index: usize, input: Input<'_>) {
-        let mut outputs = Outputs::new();
         let machine = &mut self.machines[index];
+        let mut outputs = DiskSink(Outputs::new(), &machine.directory);
         if let Some(node) = &mut machine.node {
             let record = |notification| machine.notifications.push(notification);
             let applied = node.bytes_applied();
@@ -224,7 +237,7 @@ impl Cluster {
             node.probe_mut().drain().for_each(drop);
         }
         self.pending
-            .extend(outputs.into_iter().map(|output| (index, output)));
+            .extend(outputs.0.into_iter().map(|output| (index, output)));
     }
 
     /// Runs the cluster for `millis` of virtual time.

@@ -94,6 +94,6 @@ fn new_voter_with_an_old_build_is_refused_until_it_is_upgraded() {
     restart(&mut cluster, 3, ClusterVersion::SECOND);
     let change = current_members(&cluster).with_voter(member);
     assert_eq!(cluster.reconfigure(&change), Err(not_upgraded(3)));
-    restart(&mut cluster, 3, ClusterVersion::THIRD);
+    restart(&mut cluster, 3, ClusterVersion::LATEST);
     assert_eq!(cluster.reconfigure(&change), Ok(()));
 }

@@ -185,6 +185,12 @@ pub trait Process {
     /// reboots replicas from their disks instead, and skips `fencing-audit` and branching.
     fn fork(&self) -> Option<Box<dyn Process>>;
 
+    /// Returns where the simulator should put the free bytes of the disk, if the step with `input` needs them.
+    #[doc(hidden)]
+    fn free_disk_bytes(&mut self, _now: Now, _input: &Input<'_>) -> Option<&mut Option<u64>> {
+        None
+    }
+
     /// Moves the stores and flushes of the last step to the given vector, oldest first.
     ///
     /// The simulator calls this after every step, and performs them before the step's outputs. A

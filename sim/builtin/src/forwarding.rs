@@ -174,7 +174,7 @@ impl Subject for Forwarding {
         };
         let mut deployment = deployment.clone();
         if front.is_active {
-            deployment.version = versions::UPGRADED;
+            deployment.version = versions::with_upgrade(versions::NEWEST_UPGRADED);
         }
         Box::new(Replica {
             engine: paxos::make(setup, node, &deployment, HostKind::Server),
@@ -460,6 +460,10 @@ impl Process for Replica {
             engine: self.engine.fork()?,
             front: self.front.clone(),
         }))
+    }
+
+    fn free_disk_bytes(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<u64>> {
+        self.engine.free_disk_bytes(now, input)
     }
 
     fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {

@@ -66,6 +66,9 @@ const STATE: SubjectOption = SubjectOption {
           itself to the files `state-*` and has checkpoints that differ between replicas",
 };
 
+/// How often a node without disk operations learns the free space of its disk.
+const FREE_SPACE_INTERVAL: Span = Span::from_millis(100);
+
 /// Synod's multi-Paxos engine as a system under test.
 pub struct Synod;
 
@@ -165,7 +168,11 @@ impl Subject for Synod {
             disk_budget: Some(disk_budget::for_data),
             recovery_allowance: Some(recovery_time::allowance),
             chunk_knobs: &recovery_time::CHUNK_KNOBS,
-            session_knobs: &["session-replies", "session-reply-bytes"],
+            session_knobs: &[
+                "session-replies",
+                "session-reply-bytes",
+                "cached-reply-bytes",
+            ],
             ..Platform::default()
         }
     }
@@ -278,9 +285,7 @@ fn options(setup: &Setup, deployment: &Deployment) -> Options {
         return Options::first_version();
     }
     let mut options = Options::default();
-    if let Ok(version) = u16::try_from(deployment.version) {
-        options.max_version = options.max_version.min(ClusterVersion(version));
-    }
+    options.max_version = versions::max_cluster_version(deployment.version);
     let reads = setup.knobs.reads;
     options.max_drift = reads.max_drift.and_then(DriftBound::from_ppm);
     options.lease = reads.lease.map(|lease| Span(lease.0));
@@ -352,6 +357,8 @@ struct EngineProcess<P: FactSource> {
     /// The answer to the operator's last command.
     command_result: Option<operator::Answer>,
     halt: Option<io::Halt>,
+    /// The free bytes of the disk, and when a fault may have changed them unnoticed.
+    free_disk: (Option<u64>, u64),
 }
 
 fn new_process<P: FactSource>(
@@ -396,6 +403,7 @@ fn new_process<P: FactSource>(
         memory: Vec::new(),
         command_result: None,
         halt: None,
+        free_disk: (None, 0),
     })
 }
 
@@ -425,6 +433,7 @@ impl<P: FactSource> EngineProcess<P> {
             halt: &mut self.halt,
             prepares: self.node.machine().prepares,
             host: self.host,
+            free_disk_bytes: self.free_disk.0,
         };
         (&mut self.node, self.application.as_deref_mut(), sink)
     }
@@ -504,6 +513,14 @@ impl<P: FactSource> Process for EngineProcess<P> {
         Some(Box::new(self.clone()))
     }
 
+    fn free_disk_bytes(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<u64>> {
+        let (bytes, stale_at) = &mut self.free_disk;
+        (matches!(input, Input::Disk { .. }) || now.mono >= *stale_at).then(|| {
+            *stale_at = now.mono + FREE_SPACE_INTERVAL.0;
+            bytes
+        })
+    }
+
     fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {
         // Most steps have none.
         if !self.memory.is_empty() {
@@ -577,6 +594,7 @@ struct OutputSink<'a> {
     /// Whether the leader prepares values, which may be too large for the disks.
     prepares: bool,
     host: HostKind,
+    free_disk_bytes: Option<u64>,
 }
 
 impl io::Sink for OutputSink<'_> {
@@ -601,6 +619,10 @@ impl io::Sink for OutputSink<'_> {
             let to = self.connections[client.0 as usize];
             prepared::make_refusal_final(to, request, self.out);
         }
+    }
+
+    fn free_disk_bytes(&self) -> Option<u64> {
+        self.free_disk_bytes
     }
 
     fn supports_memory(&self) -> bool {

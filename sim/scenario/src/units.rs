@@ -118,14 +118,23 @@ unit!(
 );
 unit!(
     /// A clock's rate error, in parts per million.
-    Drift, "a clock drift", "\"-200ppm..200ppm\"", -500_000, 500_000, false, &[
-        ("ppm", 1),
-        ("%", 10_000),
-    ]
+    Drift,
+    "a clock drift",
+    "\"-200ppm..200ppm\"",
+    -500_000,
+    500_000,
+    false,
+    &[("ppm", 1), ("%", 10_000),]
 );
 unit!(
     /// A size in bytes.
-    Size, "a size", "\"4KiB\" or \"64MiB\"", 0, 1 << 40, false, &[
+    Size,
+    "a size",
+    "\"4KiB\" or \"64MiB\"",
+    0,
+    1 << 40,
+    false,
+    &[
         ("GiB", 1 << 30),
         ("MiB", 1 << 20),
         ("KiB", 1 << 10),
@@ -134,11 +143,23 @@ unit!(
 );
 unit!(
     /// A count, which has no unit.
-    Count, "a number", "3 or \"1..8\"", 0, 1_000_000_000, true, &[("", 1)]
+    Count,
+    "a number",
+    "3 or \"1..8\"",
+    0,
+    1_000_000_000,
+    true,
+    &[("", 1)]
 );
 unit!(
     /// A number of requests per second.
-    Pace, "a request rate", "\"50/s\"", 1, 1_000_000, false, &[("/s", 1)]
+    Pace,
+    "a request rate",
+    "\"50/s\"",
+    1,
+    1_000_000,
+    false,
+    &[("/s", 1)]
 );
 
 /// Parses a quantity into its smallest unit.

@@ -53,6 +53,7 @@ pub(crate) struct DiskThreads {
     /// The queues of the log's thread and of the other.
     queues: Vec<mpsc::Sender<Job>>,
     threads: Vec<JoinHandle<()>>,
+    files: Arc<Files>,
 }
 
 impl DiskThreads {
@@ -64,6 +65,7 @@ impl DiskThreads {
         let mut disk = Self {
             queues: Vec::new(),
             threads: Vec::new(),
+            files: files.clone(),
         };
         for (name, changes_names) in [("synod-log", false), ("synod-disk", true)] {
             let (queue, jobs) = mpsc::channel::<Job>();
@@ -118,6 +120,13 @@ impl DiskThreads {
         };
         // A thread ends only after the event loop has.
         let _ = self.queues[usize::from(!is_log)].send(Job::Disk(id, op));
+    }
+
+    /// Returns the free space of the file system, which the kernel knows without any I/O.
+    pub(crate) fn free_bytes(&self) -> Option<u64> {
+        let status = rustix::fs::fstatvfs(self.files.dir().handle()).ok()?;
+        // A file system without a size reports no blocks at all.
+        (status.f_blocks > 0).then(|| status.f_bavail.saturating_mul(status.f_frsize))
     }
 
     /// Queues a store or a flush for the log's thread, which also performs the fences.

@@ -120,6 +120,10 @@ impl Sink for Router {
         }
     }
 
+    fn free_disk_bytes(&self) -> Option<u64> {
+        self.disk.free_bytes()
+    }
+
     fn supports_memory(&self) -> bool {
         true
     }
@@ -364,7 +368,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     fn on_disk(&mut self, now: Now, completion: Completion) -> Result<(), HostError> {
         let (result, counters) = (completion.result?, &mut self.router.counters);
         match (&completion.op, &result) {
-            (_, Err(DiskError::Io | DiskError::NoSpace)) => counters.disk_errors += 1,
+            // A full disk has its own metric, and the engine tests it several times per second.
+            (_, Err(DiskError::Io)) => counters.disk_errors += 1,
+            (DiskOp::Truncate { file, .. }, _) if file.as_str().starts_with("reserve-") => {}
             (DiskOp::Write { data, .. }, Ok(_)) => counters.bytes_written += data.len() as u64,
             (DiskOp::Truncate { length, .. }, Ok(_)) => counters.bytes_preallocated += length,
             (DiskOp::Sync(_) | DiskOp::SyncDir, Ok(_)) => {
@@ -507,7 +513,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
 
     fn on_notifications(&mut self) {
         for notification in std::mem::take(&mut self.router.notifications) {
-            log(&notification, self.node.member_id().is_none());
+            log(&notification, || self.node.status(Now::default()));
             if matches!(notification, Notification::MembershipChanged { .. }) {
                 self.adopt_membership();
             }
@@ -545,7 +551,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     }
 }
 
-fn log(notification: &Notification, is_booting: bool) {
+fn log(notification: &Notification, status: impl FnOnce() -> Option<synod_engine::status::Status>) {
     use tracing::{debug, info, warn};
     match notification {
         Notification::Leading(ballot) => info!("leading at ballot {ballot}"),
@@ -561,13 +567,16 @@ fn log(notification: &Notification, is_booting: bool) {
         Notification::SnapshotSaved { below } => {
             info!("saved a snapshot at applied index {below}")
         }
-        Notification::SpaceLow if is_booting => {
-            warn!("the disk is full, so the boot waits for space")
-        }
         Notification::SpaceLow => {
-            warn!(
-                "the disk is full or the disk budget is used up, so the node takes no commands that grow the state"
-            )
+            match status().map(|it| it.reservation.limited_by.filter(|_| !it.lacks_space)) {
+                None => warn!("the disk is full, so the boot waits for space"),
+                Some(Some(voter)) => warn!(
+                    "the disk is full or the disk budget is used up on {voter}, so the cluster takes no commands that grow the state"
+                ),
+                Some(None) => warn!(
+                    "the disk is full, so the node lacks the space that every voter must hold"
+                ),
+            }
         }
         Notification::SpaceRestored => info!("the node has room for new commands again"),
         Notification::RepairStarted => {

@@ -55,10 +55,10 @@ fn a_leader_that_shuts_down_hands_over_first() {
             (it.config.election_min, it.config.election_max) = (Span(1 << 40), Span(1 << 40))
         });
     }
-    eventually("r1 leads at version 3", || {
+    eventually("r1 leads at version 4", || {
         let status = local.admin().campaign(&local.cluster.founders[0]).unwrap();
         status.is_leader()
-            && status.version == 3
+            && status.version == 4
             && status.members.iter().all(|it| it.lag == Some(0))
     });
     let leader = local.hosts.remove(&name("r1")).unwrap();

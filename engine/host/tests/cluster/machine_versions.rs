@@ -122,7 +122,7 @@ fn a_founder_that_has_applied_nothing_does_not_raise_an_old_cluster() {
             local.admin().transfer_leadership(Some(name("r3"))).is_ok()
         });
         eventually("the cluster version is raised", || {
-            local.status(name("r3")).version == 3
+            local.status(name("r3")).version == 4
         });
         // A raise of the machine version would have been requested together with that one.
         local.admin().raise_version().unwrap();

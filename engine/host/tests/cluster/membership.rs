@@ -77,7 +77,7 @@ fn unsafe_and_mistaken_changes_are_refused() {
     simulate!();
     let mut local = LocalCluster::running(3);
     let mut admin = local.admin();
-    eventually("version 3", || local.status(local.leader()).version == 3);
+    eventually("version 4", || local.status(local.leader()).version == 4);
     assert_eq!(
         admin
             .transfer_leadership(Some(name("r1")))
@@ -116,8 +116,8 @@ fn unsafe_and_mistaken_changes_are_refused() {
 
 /// Stops r2 in a cluster that r1 leads, and starts a replacement at another address.
 fn replacement_of_r2(local: &mut LocalCluster, change: fn(&mut HostBuilder)) -> (Host, Address) {
-    eventually("version 3", || {
-        local.hosts.keys().all(|it| local.status(*it).version == 3)
+    eventually("version 4", || {
+        local.hosts.keys().all(|it| local.status(*it).version == 4)
     });
     eventually("r1 leads", || {
         local.admin().transfer_leadership(Some(name("r1"))).is_ok()

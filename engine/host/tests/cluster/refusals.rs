@@ -154,7 +154,7 @@ fn garbage_and_foreign_sessions_are_refused() {
 fn a_client_that_never_reads_is_disconnected() {
     let local = LocalCluster::running(1);
     let client = local.client();
-    eventually("version 3", || local.status(local.leader()).version == 3);
+    eventually("version 4", || local.status(local.leader()).version == 4);
     assert_eq!(add(&client), 1);
     let read = Request::Read {
         nonce: 1,

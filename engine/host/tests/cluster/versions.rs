@@ -10,7 +10,7 @@ fn older_founder_and_its_replacement_leave_the_raise_to_the_operator() {
     let mut local = LocalCluster::formatted(1);
     let manifest = local.dir(name("r1")).join("host.toml");
     let text = std::fs::read_to_string(&manifest).unwrap();
-    std::fs::write(&manifest, text.replace("version = 3", "version = 2")).unwrap();
+    std::fs::write(&manifest, text.replace("version = 4", "version = 2")).unwrap();
     local.start(name("r1"));
     eventually("version 2", || local.status(name("r1")).version == 2);
 
@@ -22,5 +22,5 @@ fn older_founder_and_its_replacement_leave_the_raise_to_the_operator() {
     // Many ticks pass, each of which could start a raise.
     std::thread::sleep(std::time::Duration::from_secs(1));
     assert_eq!(local.status(name("r2")).version, 2);
-    assert_eq!(admin.raise_version().unwrap().version, 3);
+    assert_eq!(admin.raise_version().unwrap().version, 4);
 }

@@ -96,9 +96,14 @@ fn describe(status: &NodeStatus) -> [String; 5] {
     let not_ready = reason.map_or_else(|| "not ready".to_owned(), |it| format!("not ready: {it}"));
     let raisable = format!("supports version {}", status.max_version);
     let raisable_machine = format!("supports machine version {}", status.max_machine_version);
+    let limit = status
+        .space_limited_by
+        .map(|it| format!("the disk of {it} limits the state"));
     let notes = [
         (status.repairing, "repairing"),
         (status.low_on_space, "low on space"),
+        (status.lacks_reserved_space, "lacks its reserved disk space"),
+        (limit.is_some(), limit.as_deref().unwrap_or_default()),
         (status.version < status.max_version, raisable.as_str()),
         (
             status.machine_version < status.max_machine_version,

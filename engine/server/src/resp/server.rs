@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Buf;
 use synod_host::net::{Incoming, Listener, Outbox, OutputBudget, Stream, accept_forever};
-use synod_host::{Answer, Call, CallError, HostHandle, NodeStatus, Secret};
+use synod_host::{Answer, Call, CallError, Cause, HostHandle, NodeStatus, Secret};
 use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -212,6 +212,10 @@ impl RespServer {
                         .call(call, session.commands_in_flight())
                         .await
                         .map(|it| it.result);
+                    if result == Err(CallError::Failed(Cause::NoSpace)) {
+                        session.full_voter =
+                            self.host.status().await.and_then(|it| it.space_limited_by);
+                    }
                     if let Err(error) = session.complete(result.as_deref().map_err(|error| *error))
                     {
                         self.counters.unknown_outcomes.fetch_add(1, Relaxed);

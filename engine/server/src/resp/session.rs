@@ -1,7 +1,7 @@
 //! The state of one RESP connection, without I/O.
 
 use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
-use synod_host::{Call, CallError, Secret};
+use synod_host::{Call, CallError, NodeName, Secret};
 
 use super::commands::{DEFAULT_USER, Login, Request, all_commands, interpret};
 use super::discovery::{Question, SWITCH_CHANNEL};
@@ -56,6 +56,8 @@ enum InFlight {
 
 pub(super) struct Session {
     pub replies: Replies,
+    /// The voter to name if the call in flight is refused for disk space.
+    pub full_voter: Option<NodeName>,
     password: Option<Secret>,
     is_authenticated: bool,
     id: i64,
@@ -80,6 +82,7 @@ impl Session {
             replies: Replies::default(),
             is_authenticated: password.is_none(),
             password,
+            full_voter: None,
             id,
             pipeline: Operation::pipeline(),
             transaction: None,
@@ -161,7 +164,9 @@ impl Session {
             (_, Err(error @ CallError::Unknown(_))) => return Err(error),
             (_, Err(error @ CallError::Failed(_))) => {
                 let count = self.pipeline.len().max(1);
-                (0..count).for_each(|_| self.replies.error(&format!("TRYAGAIN {error}")));
+                let voter = self.full_voter.take().map(|it| format!(" on {it}"));
+                let text = format!("TRYAGAIN {error}{}", voter.unwrap_or_default());
+                (0..count).for_each(|_| self.replies.error(&text));
                 self.pipeline.advance(count);
             }
             (InFlight::Pipeline, Ok(result)) => {

@@ -3,20 +3,26 @@
 
 use super::open::OpenStore;
 use super::{Compaction, SpaceReport, StoreEvent};
-use crate::budget::{Formula, round_up};
+use crate::budget::{Formula, MAX_ROOM, Rooms};
 use crate::bugs::Bug;
 use crate::contract;
+use crate::log::backoff::MAX_DELAY;
 use crate::log::disk::Disk;
 use crate::log::interface::{Log, LogNeeds};
 use crate::log::ledger::{Goals, Ledger};
 use crate::log::snapshot_files::SnapshotFiles;
 use crate::probe::Probe;
+use crate::time::Mono;
 
-/// The room that a store has secured.
+/// The room that a store has secured, and what its disk offers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Space {
-    /// It falls only if another program takes space, or if the files were written under a larger budget.
-    room: u64,
+    rooms: Rooms,
+    /// The space for `rooms.next`. A log that takes more could cost another node on the disk its room.
+    share_bytes: u64,
+    /// When the disk is measured again.
+    pub(super) measure_at: Mono,
+    was_refused: bool,
     /// The room at which a compaction has left nothing to free, although more is wanted.
     final_room: Option<u64>,
     is_snapshot_due: bool,
@@ -34,56 +40,59 @@ enum Step {
     None,
 }
 
+/// Returns the part of a limit that the ballast cannot take.
+const fn slack(formula: Formula) -> u64 {
+    3 * formula.file_bytes(1)
+}
+
 impl Space {
-    /// Adapts the room to the space that the node holds, of which `fixed_bytes` are a ring's and
-    /// `snapshot_bytes` the newest snapshot's. The room leaves the log an `allowance`.
-    fn secure(
-        &mut self,
-        wanted: u64,
-        (fixed_bytes, snapshot_bytes): (u64, u64),
-        allowance: u64,
-        ledger: &Ledger,
-    ) {
-        let (formula, ballast, (least, most)) =
-            (ledger.formula, ledger.ballast_bytes(), ledger.held_bytes());
-        let room_in = |bytes: u64| formula.room_of_budget(bytes.saturating_sub(fixed_bytes));
-        // The ballast takes over the space of the log only as far as the room is wanted.
-        let held = room_in(least)
-            .min(wanted)
-            .max(room_in(ballast + fixed_bytes + snapshot_bytes));
-        self.room = self
-            .room
-            .max(held.min(formula.room_of_free(ballast.saturating_sub(allowance))));
+    /// Adapts the room to the space that the node holds. It falls below `wanted` only if another program takes space.
+    fn secure(&mut self, wanted: u64, ledger: &Ledger) {
+        let (formula, (least, most), held) =
+            (ledger.formula, ledger.held_bytes(), &mut self.rooms.held);
+        let secured = formula
+            .room_of_budget(least)
+            .min(formula.room_of_free(ledger.ballast_bytes()));
+        *held = secured.max(*held).min(wanted);
         if ledger.is_exhausted() {
-            self.room = self.room.min(room_in(most));
+            *held = formula.room_of_budget(most).min(*held);
         }
         self.final_room
-            .take_if(|room| self.room >= wanted || self.room.abs_diff(*room) > *room / 16);
+            .take_if(|room| *held >= wanted || held.abs_diff(*room) > *room / 16);
     }
-}
 
-/// Returns the room of a configured budget.
-fn configured_room(needs: LogNeeds, ledger: &Ledger) -> Option<u64> {
-    let bytes = ledger.limit_bytes()? - ledger.loan_bytes();
-    Some(
-        ledger
-            .formula
-            .room_of_budget(bytes.saturating_sub(needs.fixed_bytes)),
-    )
-}
-
-/// Returns how far the files may exceed a configured budget that has been lowered. Without that loan, a `state`
-/// whose snapshot does not fit could not shrink once the log `is_stuck`.
-fn wanted_loan(state: u64, needs: LogNeeds, is_stuck: bool, ledger: &Ledger) -> u64 {
-    let (formula, loan) = (ledger.formula, ledger.loan_bytes());
-    let has_space = ledger.unused_of_limit() >= loan + formula.free_for(state);
-    if loan > 0 {
-        let is_needed = !has_space || Some(state) > configured_room(needs, ledger);
-        if is_needed { loan } else { 0 }
-    } else if is_stuck && !has_space && ledger.is_bound_by_limit() && !ledger.has_unknown_bytes() {
-        ledger.held_bytes().0 + formula.budget_for(state + needs.blocked_bytes.unwrap_or(0))
-    } else {
-        0
+    /// Computes the rooms that the node can get, from the free space of its disk and beside `fixed_bytes` for a ring.
+    ///
+    /// All `members` may share the disk, as in a local cluster, so each offers only its share of the free space.
+    /// A configured budget that the disk covers needs no such caution.
+    fn measure(
+        &mut self,
+        (wanted, members): (u64, u64),
+        fixed_bytes: u64,
+        ledger: &Ledger,
+        free: Option<u64>,
+    ) {
+        let (formula, owned) = (ledger.formula, ledger.owned_bytes());
+        let disk = free.map_or(u64::MAX, |it| it.saturating_add(owned));
+        let base = owned.min(formula.budget_for(wanted) + slack(formula) + fixed_bytes);
+        let budget = ledger.budget_bytes.filter(|it| *it <= disk);
+        self.share_bytes = budget.unwrap_or(base + (disk - base) / (members + 1));
+        let most = if ledger.is_refused() {
+            self.rooms.held
+        } else {
+            MAX_ROOM
+        };
+        // A configured budget must cover the room after a boot with larger blocks too.
+        let strictest = budget.map_or(formula, |_| Formula { block_bytes: 4096 });
+        let room_of = |bytes: u64| {
+            let room = strictest
+                .room_of_budget(bytes.saturating_sub(slack(strictest) + fixed_bytes))
+                .min(most);
+            // The free space of a disk in use never stays the same.
+            room - room % (1 << room.max(1 << 10).ilog2() >> 10)
+        };
+        (self.rooms.next, self.rooms.most) =
+            (room_of(self.share_bytes), room_of(budget.unwrap_or(disk)));
     }
 }
 
@@ -91,6 +100,7 @@ impl OpenStore {
     /// Updates the goals of the ledger, and returns a request or a report for the replica if one is due.
     pub(super) fn manage_space(
         &mut self,
+        now: Mono,
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
@@ -102,45 +112,64 @@ impl OpenStore {
             !ledger.has_overdraft(),
             "an allocation has exceeded the disk budget"
         );
-        let (formula, (snapshot_bytes, _)) = (ledger.formula, self.snapshots.newest());
-        let blocked = needs.blocked_bytes.unwrap_or(0);
-        let state = compaction
-            .state_bytes
-            .max(self.snapshots.newest_id().map_or(0, |it| it.length));
-        let wanted = round_up(
-            compaction
-                .wanted_room
-                .max(state + needs.wanted_room.max(blocked)),
-        );
+        let (formula, before) = (ledger.formula, self.space.rooms.held);
+        let mut asked = compaction.wanted_room.max(compaction.required_room);
+        if !compaction.is_possible {
+            // A repair does not know the size of the state yet, so it gives no space away.
+            asked = asked.max(formula.room_of_budget(ledger.ballast_bytes()));
+        }
+        let wanted = |rooms: Rooms| asked.min(rooms.reachable()).max(compaction.required_room);
+        let is_due = now >= self.space.measure_at;
+        if !is_due {
+            self.space.secure(wanted(self.space.rooms), ledger);
+        }
+        if is_due
+            || self.space.rooms.held != before
+            || ledger.is_refused() != self.space.was_refused
+        {
+            self.space.measure(
+                (asked, compaction.members),
+                needs.fixed_bytes,
+                ledger,
+                disk.free_disk_bytes(),
+            );
+            (self.space.measure_at, self.space.was_refused) =
+                (now + MAX_DELAY, ledger.is_refused());
+            self.space.secure(wanted(self.space.rooms), ledger);
+        }
+        let (wanted, room) = (wanted(self.space.rooms), self.space.rooms.held);
         let was_exhausted = ledger.is_exhausted();
-        // The ballast's goal follows from `wanted`, so it covers no larger allowance.
-        let allowance = blocked.max(if was_exhausted { 0 } else { needs.wanted_room });
-        self.space.secure(
-            wanted,
-            (needs.fixed_bytes, snapshot_bytes),
-            allowance,
-            ledger,
-        );
-        let mut goals = self.goals(wanted, needs, ledger);
+        self.snapshots.max_length = match (room < wanted, was_exhausted) {
+            (false, _) => u64::MAX,
+            (true, false) => room,
+            (true, true) => formula.room_of_budget(ledger.held_bytes().1),
+        };
+        let mut goals = self.goals(wanted, compaction.state_bytes, needs, ledger);
         if probe.flip(Bug::LogTakesSnapshotSpace, false, true) {
             (goals.reserved_bytes, goals.reserved_of_limit) = (0, 0);
         }
         disk.set_goals(goals);
 
-        let is_exhausted = disk.ledger()?.is_exhausted();
+        let blocked = needs.blocked_bytes.unwrap_or(0);
         let lacks_allowance =
             needs.blocked_bytes.is_some() && disk.potential_allowance() < Some(blocked);
         let is_waiting = needs.bytes_left.map_or(lacks_allowance, |left| left == 0);
-        // The log can do with less than it wants.
-        let is_short =
-            is_exhausted && compaction.wanted_room.max(state + blocked) > self.space.room;
-        let is_pressed = is_waiting || (is_short && self.space.final_room.is_none());
+        let is_short = disk.ledger()?.is_exhausted() && room < wanted;
+        // The snapshots of a state that has shrunk would keep its space.
+        let is_oversized = self.snapshots.retained_bytes()
+            > formula.budget_for(wanted.max(compaction.state_bytes))
+            || self
+                .snapshots
+                .newest_id()
+                .is_some_and(|it| it.length > wanted.max(compaction.state_bytes));
+        let is_pressed =
+            is_waiting || is_oversized || (is_short && self.space.final_room.is_none());
         let is_snapshot_stuck = self.snapshots.lacks_space(disk);
         let is_overdrawn = is_snapshot_stuck || disk.potential_allowance().is_none();
-        if (is_waiting || is_short || is_overdrawn)
+        if (is_pressed || is_short || is_overdrawn)
             && self.remove_optional_files(is_overdrawn, disk)
         {
-            return self.manage_space(compaction, disk, probe);
+            return self.manage_space(now, compaction, disk, probe);
         }
         let step = self.compact(compaction, needs, is_pressed, disk, probe);
         if step == Step::Snapshot {
@@ -150,92 +179,68 @@ impl OpenStore {
             && (lacks_allowance || is_short)
             && self.remove_optional_files(true, disk)
         {
-            return self.manage_space(compaction, disk, probe);
+            return self.manage_space(now, compaction, disk, probe);
         }
         let ledger = disk.ledger()?;
         if step == Step::None && lacks_allowance {
             // Only deletions can help now, and they need the log.
-            if is_exhausted {
-                self.space.room = self
-                    .space
-                    .room
-                    .min(formula.room_of_free(ledger.free_bytes().saturating_sub(blocked)));
-                goals = self.goals(wanted, needs, ledger);
-            }
+            goals.reserved_bytes = goals
+                .reserved_bytes
+                .min(ledger.potential_free_bytes().saturating_sub(blocked));
             goals.reserved_of_limit = goals
                 .reserved_of_limit
                 .min(ledger.unused_of_limit().saturating_sub(blocked));
             disk.set_goals(goals);
         }
         if step == Step::None && is_short && !disk.ledger()?.is_removing() {
-            self.space.final_room.get_or_insert(self.space.room);
+            self.space.final_room.get_or_insert(room);
         }
         let is_log_stuck =
             step == Step::None && lacks_allowance && disk.potential_allowance() < Some(blocked);
-        let ledger = disk.ledger()?;
         contract!(
             probe,
             FullBallastSecuresRoom,
-            was_exhausted
-                || ledger.ballast_bytes() < goals.ballast_bytes
-                || self.space.room >= wanted,
-            "the ballast has reached its goal, but the room is {} of {wanted} bytes",
-            self.space.room
+            was_exhausted || disk.ledger()?.ballast_bytes() < goals.ballast_bytes || room >= wanted,
+            "the ballast has reached its goal, but the room is {room} of {wanted} bytes"
         );
-        let is_stuck = is_log_stuck || is_snapshot_stuck;
-        let loan = wanted_loan(state, needs, is_stuck, ledger);
-        if loan != ledger.loan_bytes() {
-            disk.set_loan(loan);
-            return self.manage_space(compaction, disk, probe);
-        }
-        let most = configured_room(needs, ledger).filter(|_| loan > 0);
+        let is_final = self.space.final_room.is_some();
         let report = SpaceReport {
-            room: self.space.room.min(most.unwrap_or(u64::MAX)),
-            ring_room: formula.room_of_budget(formula.overhead() + needs.fixed_bytes),
-            is_final: self.space.final_room.is_some() || loan > 0,
+            rooms: self.space.rooms,
+            is_growing: room < wanted && !is_short,
+            is_final,
             is_waiting: is_waiting && step == Step::Wait,
-            is_stuck,
+            is_stuck: is_log_stuck || is_snapshot_stuck,
         };
         (std::mem::replace(&mut self.space.reported, report) != report)
             .then_some(StoreEvent::Space(report))
     }
 
-    fn goals(&self, wanted: u64, needs: LogNeeds, ledger: &Ledger) -> Goals {
-        let (formula, room) = (ledger.formula, self.space.room);
-        let reserved = |room| {
-            formula.free_for(room)
-                - self
-                    .snapshots
-                    .pending_bytes()
-                    .min(Formula::in_sectors(room))
-        };
-        let beside = |bytes| formula.budget_for(wanted.max(room)).saturating_sub(bytes);
-        // The older snapshot holds space as well, but the log must have its allowance without a removal.
-        let least = formula.free_for(wanted.max(room))
-            + 2 * needs.wanted_room
-            + needs.blocked_bytes.unwrap_or(0);
+    fn goals(&self, wanted: u64, state_bytes: u64, needs: LogNeeds, ledger: &Ledger) -> Goals {
+        let (formula, written) = (ledger.formula, self.snapshots.pending_bytes());
+        let reserved = |room| formula.free_for(room) - written.min(Formula::in_sectors(room));
+        // A state beyond the room must still be saved, so that deletions can shrink it.
+        let free = formula.free_for(wanted.max(state_bytes + wanted / 4));
         // `secure` counts only the space that is certain, so the room would otherwise stay just short.
         let certain = ledger.held_bytes().0 - ledger.ballast_bytes();
-        let snapshots = self
-            .snapshots
-            .retained_bytes()
-            .min(certain.saturating_sub(needs.fixed_bytes));
-        let reserved_of_limit = match (ledger.limit_bytes(), ledger.loan_bytes()) {
-            (None, _) => 0,
-            // A replica that returns after a long time may need the largest snapshot that its budget allows.
-            (Some(_), 0) => configured_room(needs, ledger).map_or(0, reserved),
-            // A loan is for the snapshots, so the log stays as short as the budget would keep it.
-            (Some(limit), loan) => {
-                let allowance = (limit - loan) / 4 + needs.blocked_bytes.unwrap_or(0);
-                reserved(room).max(ledger.unused_of_limit().saturating_sub(allowance))
-            }
-        };
+        let snapshots =
+            (self.snapshots.retained_bytes()).min(certain.saturating_sub(needs.fixed_bytes));
+        // The older snapshot holds space as well, but the log must have its allowance without a removal.
+        let least =
+            free + needs.wanted_bytes.next_power_of_two() + needs.blocked_bytes.unwrap_or(0);
+        let limit = self
+            .space
+            .share_bytes
+            .max(formula.budget_for(wanted) + slack(formula));
         Goals {
-            ballast_bytes: beside(snapshots)
-                .max(least)
-                .min(beside(self.snapshots.newest().0)),
-            reserved_bytes: reserved(room),
-            reserved_of_limit,
+            ballast_bytes: formula
+                .budget_for(wanted)
+                .saturating_sub(snapshots)
+                .max(least),
+            reserved_bytes: reserved(self.space.rooms.held),
+            // A replica that returns after a long time may need the largest snapshot that its disk allows.
+            reserved_of_limit: reserved(self.space.rooms.next.max(wanted)),
+            // The limit falls only as the files shrink.
+            limit_bytes: Some(limit.max(ledger.limit_bytes().min(ledger.taken_bytes() + free))),
         }
     }
 
@@ -282,7 +287,8 @@ impl OpenStore {
             return Step::None;
         };
         let snapshot_bytes = SnapshotFiles::space_for(compaction.state_bytes, disk);
-        let is_possible = compaction.is_possible && snapshot_bytes <= ledger.potential_free_bytes();
+        let is_possible =
+            compaction.is_possible && self.snapshots.has_space_for(compaction.state_bytes, disk);
         if needs.is_copying || (compaction.is_running && !self.snapshots.lacks_space(disk)) {
             return Step::Wait;
         } else if compaction.is_running {
@@ -298,7 +304,8 @@ impl OpenStore {
         } else if std::mem::take(&mut self.space.is_snapshot_due) {
             return Step::Snapshot;
         }
-        let is_limited = ledger.is_exhausted() || ledger.limit_bytes().is_some();
+        // A compaction is due at the latest when the log is larger than its allowance.
+        let is_limited = ledger.potential_allowance() < Some(ledger.taken_bytes());
         if !(is_pressed || needs.has_garbage || is_limited || needs.bytes_left.is_some()) {
             return Step::None;
         }

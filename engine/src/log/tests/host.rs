@@ -233,11 +233,15 @@ impl<P: Probe> Host<P> {
                 is_running: self.store.is_saving_snapshot() || self.reported_compaction,
                 is_possible: true,
                 state_bytes: 0,
+                required_room: 0,
                 wanted_room: 0,
+                members: 1,
             };
             let mut out = HostSink::default();
             let mut disk = Disk::new(&mut self.ops, &mut out);
-            let polled = self.store.poll(compaction, &mut disk, &mut self.probe);
+            let polled = self
+                .store
+                .poll(Mono(0), compaction, &mut disk, &mut self.probe);
             self.collect(out);
             if polled.is_none() {
                 return;
@@ -478,7 +482,7 @@ impl<P: Probe> Host<P> {
         let ledger = self
             .ops
             .ledger()
-            .map(|it| Ledger::new(it.formula, it.limit_bytes()));
+            .map(|it| Ledger::new(it.formula, it.budget_bytes));
         self.ops = ledger.map(DiskState::with_ledger).unwrap_or_default();
         self.ready = false;
         let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));

@@ -62,7 +62,7 @@ impl LogWriter {
         let superseded = self.superseded_bytes.saturating_sub(self.open.bytes());
         LogNeeds {
             // A segment takes half of the allowance, and segments double as the log grows.
-            wanted_room: 2 * segment_bytes.min(2 * self.logged_bytes),
+            wanted_bytes: 4 * segment_bytes.min(2 * self.logged_bytes),
             blocked_bytes: self.blocked_bytes,
             fixed_bytes: 0,
             bytes_left: None,

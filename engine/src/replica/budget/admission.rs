@@ -1,51 +1,45 @@
-//! The leader's rules: it proposes a command only if it and a quorum have room for it.
+//! The leader proposes a command only if it fits the [`Reservation`].
 //!
-//! A slot that has been proposed can never be skipped. If no quorum could log it, or save the state after it,
-//! then no deletion would be applied and no read served. The *quota* is the room of the leader, or that of a
-//! quorum if that is less. A command that exceeds it waits for the earlier slots and for more room, and is
-//! refused once no quorum can get that room.
+//! A slot that has been proposed can never be skipped, so no follower may have to refuse it. A command that does not
+//! fit waits for the earlier slots and for a rise, and is refused if no rise is possible.
 
 use std::collections::VecDeque;
 
-use super::room::{Load, deletion_bytes, room_for_growth};
-use super::{Budget, RoomReport};
+use super::Recent;
+use crate::budget::{MAX_ROOM, VALUE_FACTOR};
 use crate::codec::command::commands;
 use crate::codec::record::OVERHEAD;
+use crate::codec::reservation;
 use crate::command::Command;
 use crate::replica::prelude::*;
 use crate::replica::{Replica, SLOW_DISK_TIMEOUTS};
+use crate::reservation::{BlockedCommand, Cost, MIN_WINDOW_BYTES, Reservation, SnapshotSize};
 use crate::roles::executor::SESSION_GROWTH_BYTES;
 use crate::roles::proposer::{COMMAND_HEADER_BYTES, Proposer, QueuedCommand};
 
-/// A leader's quota, and the growth of the state in its unapplied slots.
+/// The growth of the state in a leader's unapplied slots.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Admission {
-    quota: u64,
     growth: VecDeque<(Slot, u64)>,
     /// The sum of `growth`.
-    growth_bytes: u64,
-    /// The first queued command, if it has exceeded the quota.
-    held: Option<Cost>,
-    /// From this time on, the leader gives way to peers that have more room.
+    pub growth_bytes: u64,
+    /// The first queued command, if it has not fitted.
+    held: Option<BlockedCommand>,
+    /// No command is proposed until the slots below this one are applied, because one changes the reservation.
+    pub paused_below: Slot,
+    /// From this time on, a leader that cannot hold the state gives way.
     yields_from: Mono,
-}
-
-/// What a command adds to a [`Load`].
-#[derive(Clone, Copy, Hash, Debug)]
-struct Cost {
-    bytes: u64,
-    growth: u64,
-    is_deletion: bool,
 }
 
 /// Decides which commands join a batch.
 pub(crate) struct Gate {
-    load: Load,
-    quota: u64,
-    batch_bytes: u32,
+    reservation: Reservation,
+    state: SnapshotSize,
+    /// The cost of the unapplied slots, and of the commands that have passed.
+    unapplied: Cost,
     /// The growth of the commands that have passed.
     growth: u64,
-    held: Option<Cost>,
+    held: Option<BlockedCommand>,
 }
 
 impl Gate {
@@ -56,29 +50,21 @@ impl Gate {
         operation: Option<&[u8]>,
         machine: &impl StreamingStateMachine,
     ) -> bool {
-        let bytes = (COMMAND_HEADER_BYTES + operation.map_or(0, <[u8]>::len)) as u64;
-        let growth = growth_of(operation, self.load.unapplied, machine);
-        let load = self.load.plus(bytes, growth);
-        let is_deletion = || {
-            load.spares_deletions(growth, self.quota, self.batch_bytes)
-                && operation.is_none_or(|it| machine.frees_space(it))
+        let cost = Cost {
+            bytes: (COMMAND_HEADER_BYTES + operation.map_or(0, <[u8]>::len)) as u64,
+            growth: growth_of(operation, self.unapplied.bytes, machine),
         };
-        if self.fits(load, is_deletion) {
-            (self.load, self.growth) = (load, self.growth.saturating_add(growth));
+        let frees_space = || operation.is_none_or(|it| machine.frees_space(it));
+        let total = self.unapplied.plus(cost);
+        if self.reservation.admits(self.state, total, frees_space) {
+            (self.unapplied, self.growth) = (total, self.growth + cost.growth);
             return true;
         }
-        self.held = Some(Cost {
-            bytes,
-            growth,
-            is_deletion: is_deletion(),
+        self.held = Some(BlockedCommand {
+            cost,
+            frees_space: frees_space(),
         });
         false
-    }
-
-    #[inline]
-    fn fits(&self, load: Load, is_deletion: impl FnOnce() -> bool) -> bool {
-        load.room(deletion_bytes(self.quota, self.batch_bytes)) <= self.quota
-            || (load.fits_deletions(self.quota) && is_deletion())
     }
 }
 
@@ -88,7 +74,8 @@ fn growth_of(
     unapplied: u64,
     machine: &impl StreamingStateMachine,
 ) -> u64 {
-    SESSION_GROWTH_BYTES.saturating_add(operation.map_or(0, |it| machine.max_growth(it, unapplied)))
+    // No sum of such bounds overflows.
+    SESSION_GROWTH_BYTES + operation.map_or(0, |it| machine.max_growth(it, unapplied).min(1 << 40))
 }
 
 impl Admission {
@@ -121,105 +108,51 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 yields_from,
                 ..Admission::default()
             };
-        }
-        self.update_quota(now);
-    }
-
-    /// The voters that answer this leader, and itself. If those are no quorum, all voters.
-    fn counted_voters(&self, now: Mono) -> NodeSet {
-        let (me, voters) = (
-            self.core.config.node,
-            self.core.members.current().voter_nodes(),
-        );
-        let answering = voters
-            .ascending()
-            .filter(|it| *it == me || self.followers.answers(now, *it, &self.core));
-        Some(answering.collect())
-            .filter(|it| self.core.members.quorum().is_reached(*it))
-            .unwrap_or(voters)
-    }
-
-    fn report_of(&self, budget: &Budget<M::Checkpoint>, node: NodeId) -> RoomReport {
-        if node == self.core.config.node {
-            budget.report()
-        } else {
-            budget.peers.of(node)
-        }
-    }
-
-    fn has_quorum(&self, voters: NodeSet, test: impl Fn(NodeId) -> bool) -> bool {
-        self.core
-            .members
-            .quorum()
-            .is_reached(voters.ascending().filter(|it| test(*it)).collect())
-    }
-
-    pub(super) fn update_quota(&mut self, now: Mono) {
-        let Some(budget) = self
-            .budget
-            .as_deref()
-            .filter(|_| self.core.leads().is_some())
-        else {
-            return;
-        };
-        let voters = self.counted_voters(now);
-        let room_of = |node| self.report_of(budget, node).room;
-        let rooms = voters.ascending().map(room_of);
-        let of_quorum = rooms
-            .filter(|room| self.has_quorum(voters, |node| room_of(node) >= *room))
-            .max();
-        let quota = of_quorum.unwrap_or(0).min(budget.own.room);
-        if let Some(budget) = &mut self.budget {
-            budget.admission.quota = quota;
+            budget.planner.rise = None;
         }
     }
 
     /// Returns the gate for the next batch.
     #[inline]
     pub(in crate::replica) fn gate(&self) -> Gate {
-        let unlimited = (Load::default(), u64::MAX);
-        let (load, quota) = self.budget.as_deref().map_or(unlimited, |budget| {
-            let Admission {
-                quota,
-                growth_bytes,
-                ..
-            } = budget.admission;
-            let mut load = self.load(budget).plus(OVERHEAD as u64, growth_bytes);
-            if budget.own.is_final {
-                load.state = load.state.saturating_sub(self.acknowledged_bytes());
-            }
-            (load, quota)
-        });
-        Gate {
-            load,
-            quota,
-            batch_bytes: self.core.config.batch_bytes,
+        let mut gate = Gate {
+            reservation: self.reservation(),
+            state: SnapshotSize::default(),
+            unapplied: Cost {
+                bytes: self.core.acceptor.bytes() + OVERHEAD as u64,
+                growth: 0,
+            },
             growth: 0,
             held: None,
+        };
+        let Some(budget) = self.budget.as_deref() else {
+            (
+                gate.reservation.snapshot_bytes,
+                gate.reservation.window_bytes,
+            ) = (MAX_ROOM, MAX_ROOM);
+            return gate;
+        };
+        (gate.state, gate.unapplied.growth) = (budget.state, budget.admission.growth_bytes);
+        if budget.own.rooms.held < gate.reservation.room()
+            || budget.admission.paused_below > self.applied()
+        {
+            gate.reservation.window_bytes = 0;
         }
-    }
-
-    /// The length of the cached results that the next command drops, unless an earlier slot may drop them. With
-    /// this credit, a session can continue to read through the log at the quota.
-    #[cold]
-    fn acknowledged_bytes(&self) -> u64 {
-        let is_alone = self.core.proposer.next() == Some(self.applied());
-        match self.core.proposer.commands().next().filter(|_| is_alone) {
-            Some(QueuedCommand {
-                id: RequestId::Numbered(session, _),
-                operation: Some((answered_below, _)),
-                ..
-            }) => self.executor.acknowledged_bytes(*session, *answered_below),
-            _ => 0,
-        }
+        gate
     }
 
     /// Records what has passed `gate` for the batch in `slot`, or else the command that it has held.
     #[inline]
-    pub(in crate::replica) fn close_gate(&mut self, gate: Gate, slot: Option<Slot>) {
+    pub(in crate::replica) fn close_gate(&mut self, now: Mono, gate: Gate, slot: Option<Slot>) {
         let Some(budget) = &mut self.budget else {
             return;
         };
+        let Cost { bytes, growth } = gate
+            .held
+            .map_or(gate.unapplied, |it| gate.unapplied.plus(it.cost));
+        budget
+            .planner
+            .on_pipeline(now, bytes.max(growth), &self.core.config);
         match slot {
             Some(slot) => budget.admission.add(slot, gate.growth),
             None if gate.held.is_some() => {
@@ -231,27 +164,22 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Whether the next value that phase 1 has recovered must wait for the earlier ones. It cannot be refused.
     pub(in crate::replica) fn holds_recovered(&mut self, now: Mono) -> bool {
-        let Some((slot, value)) = self.core.proposer.peek_recovered() else {
-            return false;
+        let waits = |it: &Self| {
+            let next = it.core.proposer.peek_recovered();
+            next.filter(|(slot, value)| {
+                *slot > it.applied()
+                    && !it.core.learner.is_chosen(*slot)
+                    && !it.has_room_for(*slot, value)
+            })
+            .map(|(slot, value)| (slot, value.clone()))
         };
-        let gate = self.gate();
-        let load = gate.load.plus(value.0.len() as u64, 0);
-        let is_new = self
-            .core
-            .acceptor
-            .accepted(slot)
-            .is_none_or(|it| it.value != *value);
-        let is_held = is_new
-            && slot > self.applied()
-            && !self.core.learner.is_chosen(slot)
-            && load.room(0) > gate.quota;
-        if is_new {
-            self.want_room(now, load.room(0));
-        }
-        is_held
+        waits(self).is_some_and(|(slot, value)| {
+            self.make_room_for(now, slot, &value);
+            waits(self).is_some()
+        })
     }
 
-    /// Counts the growth of a value that phase 1 has recovered.
+    /// Counts a value that has not passed a gate, such as one that phase 1 has recovered.
     pub(in crate::replica) fn count_recovered(&mut self, slot: Slot, value: &Value) {
         let (machine, unapplied) = (
             self.executor.machine(),
@@ -262,38 +190,21 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 Command::Register { .. } => growth_of(None, unapplied, machine),
                 Command::Apply { operation, .. } => growth_of(Some(operation), unapplied, machine),
             });
-            budget
-                .admission
-                .add(slot, growth.fold(0, u64::saturating_add));
-        }
-    }
-
-    fn want_room(&mut self, now: Mono, room: u64) {
-        if self
-            .budget
-            .as_mut()
-            .is_some_and(|it| it.demand(now, room, &self.core.config))
-        {
-            self.report_room(Destination::Peers);
+            budget.admission.add(slot, growth.sum());
+            if reservation::decode(value).is_some() {
+                budget.admission.paused_below = slot.next();
+            }
         }
     }
 
     /// Whether a prepared operation may grow the state.
-    pub(in crate::replica) fn may_grow(&self, now: Mono) -> bool {
-        let (gate, Some(budget)) = (self.gate(), self.budget.as_deref()) else {
-            return true;
+    pub(in crate::replica) fn may_grow(&self) -> bool {
+        let (reservation, state) = (self.reservation(), self.gate().state);
+        let smallest = Cost {
+            bytes: 0,
+            growth: MIN_WINDOW_BYTES,
         };
-        let smallest = gate.load.plus(0, super::MIN_VALUE_BYTES);
-        let room = room_for_growth(smallest, gate.batch_bytes);
-        self.can_get(budget, self.counted_voters(now), room)
-    }
-
-    /// Whether a quorum of `voters` has `room`, or may get it.
-    fn can_get(&self, budget: &Budget<M::Checkpoint>, voters: NodeSet, room: u64) -> bool {
-        self.has_quorum(voters, |node| {
-            let report = self.report_of(budget, node);
-            !report.is_final || report.room >= room
-        })
+        reservation.limited_by.is_none() || reservation.admits(state, smallest, || false)
     }
 
     /// Refuses prepared commands that would grow a full state.
@@ -309,65 +220,59 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .refuse_for_space(refused, is_exact, &mut self.core, fx);
     }
 
-    /// Handles the first queued command, which has exceeded the quota. Returns whether the queue can move on.
+    /// Handles the first queued command, which has not fitted. Returns whether the queue can move on.
     #[cold]
     pub(in crate::replica) fn await_room(&mut self, now: Mono, fx: &mut Effects) -> bool {
-        let (gate, Some(budget)) = (self.gate(), self.budget.as_deref()) else {
-            return false;
-        };
-        let (Some(cost), Some(first)) =
-            (budget.admission.held, self.core.proposer.commands().next())
+        let (is_alone, before) = (
+            self.core.proposer.next() == Some(self.applied()),
+            self.reservation(),
+        );
+        let (Some(budget), Some(first)) = (&mut self.budget, self.core.proposer.commands().next())
         else {
             return false;
         };
-        let (load, is_late) = (
-            gate.load.plus(cost.bytes, cost.growth),
-            now - first.since > self.core.config.election_max,
-        );
-        let is_alone = self.core.proposer.next() == Some(self.applied());
-        let room = if cost.is_deletion {
-            load.room(0)
-        } else {
-            room_for_growth(load, gate.batch_bytes)
+        let is_late = now - first.since > self.core.config.election_max;
+        if let Some(mut command) = budget.admission.held.filter(|_| is_alone) {
+            command.cost.bytes += OVERHEAD as u64;
+            budget.planner.blocked = Recent::new(command, now, &self.core.config);
+        }
+        let is_changing = self.plan(now);
+        if self.reservation() != before || self.core.proposer.peek_recovered().is_some() {
+            self.update_size(|_| ());
+            return self.reservation() != before || is_alone;
+        }
+        // Behind other slots, only the queue's limit refuses a command.
+        let Some(budget) = self.budget.as_deref().filter(|_| is_alone) else {
+            return false;
         };
-        let (me, voters) = (self.core.config.node, self.counted_voters(now));
-        let is_possible = self.can_get(budget, voters, room);
-        let is_obstacle = budget.own.is_final && budget.own.room < room;
-        let has_successors = self.has_quorum(voters.without(me), |node| {
-            self.report_of(budget, node).room >= room
-        });
-        let yields = is_obstacle && has_successors && now >= budget.admission.yields_from;
-        if !gate.fits(load, || cost.is_deletion) {
-            // A full pipeline gets twice its room.
-            self.want_room(
-                now,
-                if is_alone {
-                    room
-                } else {
-                    room.saturating_add(room - load.state)
-                },
-            );
-            let machine = self.executor.machine();
-            let is_hopeless = is_alone
-                && (is_obstacle || !is_possible)
-                && self
-                    .budget
-                    .as_mut()
-                    .is_some_and(|it| it.size.make_exact(now, machine));
-            // Behind other slots, only the queue's limit refuses a command.
-            if !(is_hopeless || (is_alone && is_late)) {
-                return false;
-            }
-            let refused = self.core.proposer.take(1);
-            self.commands.refuse_for_space(
-                refused,
-                is_hopeless && !has_successors,
-                &mut self.core,
-                fx,
-            );
-            if is_hopeless && yields {
-                self.start_final_transfer(now);
-            }
+        let reachable = budget.own.rooms.reachable();
+        let is_hopeless = !is_changing
+            && (reachable < before.room() || !before.admits_blocked(&self.demand(budget)));
+        let others = self
+            .core
+            .members
+            .current()
+            .voter_nodes()
+            .without(self.core.config.node);
+        let (short, _) = self.peers_without_room();
+        let successors = others
+            .ascending()
+            .filter(|it| !short.contains(*it) && self.followers.answers(now, *it, &self.core));
+        let gives_way = budget.own.is_final
+            && reachable < budget.state.total + VALUE_FACTOR * MIN_WINDOW_BYTES
+            && self.core.members.quorum().is_reached(successors.collect());
+        let yields = gives_way && now >= budget.admission.yields_from;
+        let machine = self.executor.machine();
+        let is_final = is_hopeless
+            && (self.budget.as_mut()).is_some_and(|it| it.size.make_exact(now, machine));
+        if !(is_final || is_late) {
+            return false;
+        }
+        let refused = self.core.proposer.take(1);
+        self.commands
+            .refuse_for_space(refused, is_final && !gives_way, &mut self.core, fx);
+        if yields {
+            self.start_final_transfer(now);
         }
         self.update_size(|_| ());
         true

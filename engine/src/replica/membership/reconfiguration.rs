@@ -86,8 +86,10 @@ struct PendingChange {
 struct Obstacles {
     /// New voters that do not answer.
     unreachable: NodeSet,
-    /// New voters that answer, but have not caught up.
+    /// New voters that answer, but have not caught up, or do not hold the reserved space yet.
     lagging: NodeSet,
+    /// New voters whose disks are too small for the reservation.
+    too_small: NodeSet,
     /// The voters that cannot accept, if the others are not a quorum.
     missing_for_quorum: NodeSet,
     /// Needed members that have not advertised the version to which the cluster must be raised, and
@@ -100,7 +102,10 @@ struct Obstacles {
 impl Obstacles {
     fn all(&self) -> NodeSet {
         let silent = self.unreachable.union(self.missing_for_quorum);
-        let others = silent.union(self.lagging).union(self.not_upgraded);
+        let others = silent
+            .union(self.lagging)
+            .union(self.too_small)
+            .union(self.not_upgraded);
         self.old_machines
             .map_or(others, |(old, _)| others.union(old))
     }
@@ -111,6 +116,8 @@ impl Obstacles {
             Some(ChangeError::MachineNotUpgraded(nodes, version))
         } else if !self.not_upgraded.is_empty() {
             Some(ChangeError::NotUpgraded(self.not_upgraded))
+        } else if !self.too_small.is_empty() {
+            Some(ChangeError::NoSpace(self.too_small))
         } else if !self.missing_for_quorum.is_empty() {
             Some(ChangeError::WouldLoseQuorum(self.missing_for_quorum))
         } else if !self.unreachable.is_empty() {
@@ -218,6 +225,7 @@ impl Reconfiguration {
         &mut self,
         now: Mono,
         greetings: &Greetings,
+        short: (NodeSet, NodeSet),
         core: &mut Core<impl Probe>,
     ) -> Option<Membership> {
         self.drop_outdated(now, core);
@@ -227,7 +235,7 @@ impl Reconfiguration {
         let mut pending = self.pending.take_if(|it| !it.is_refused)?;
         let limit = core.config.election_max.times(SILENT_TIMEOUTS);
         if !pending.change.force {
-            pending.obstacles = obstacles(&pending, now, limit, greetings, core);
+            pending.obstacles = obstacles(&pending, now, limit, greetings, short, core);
         }
         bug_raise_ignores_old_members(&mut pending.obstacles.not_upgraded, &mut core.probe);
         let current = core.members.current();
@@ -248,12 +256,14 @@ impl Reconfiguration {
     }
 }
 
-/// The obstacles to `pending`. A greeting counts as an answer for `limit`.
+/// The obstacles to `pending`. A greeting counts as an answer for `limit`. The `short` peers lack the reserved space,
+/// and those that are `too_small` cannot get it.
 fn obstacles(
     pending: &PendingChange,
     now: Mono,
     limit: Span,
     greetings: &Greetings,
+    (short, too_small): (NodeSet, NodeSet),
     core: &Core<impl Probe>,
 ) -> Obstacles {
     let (current, me) = (core.members.current(), core.members.me());
@@ -274,7 +284,12 @@ fn obstacles(
         match hello {
             _ if current.voters.contains(&voter) => false,
             None => found.unreachable.insert(voter.node),
-            Some(hello) if hello.chosen_below >= pending.required => false,
+            Some(_) if too_small.contains(voter.node) => found.too_small.insert(voter.node),
+            Some(hello)
+                if hello.chosen_below >= pending.required && !short.contains(voter.node) =>
+            {
+                false
+            }
             Some(_) => found.lagging.insert(voter.node),
         };
     }

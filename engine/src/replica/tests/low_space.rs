@@ -1,89 +1,65 @@
-//! Tests of a follower whose room is nearly used up.
+//! Tests of the accepts that a follower takes under a reservation.
 
 use super::*;
+use crate::budget::Rooms;
 use crate::codec::command::BatchBuilder;
 use crate::ids::{Sequence, SessionId};
 use crate::log::store::SpaceReport;
+use crate::reservation::Reservation;
 
 const LEADER: NodeId = NodeId(1);
+/// The room of the reservation, whose window holds three of the test's values.
+const ROOM: u64 = 50_000;
 
-fn follower_with(room: u64) -> (TestReplica, Effects) {
-    let (mut replica, mut fx) = replica(None);
-    promise_durably(&mut replica.core, Ballot::ZERO.next_for(LEADER));
+/// Returns those of `slots` in which a follower that holds `room` takes an accept.
+fn taken_with(room: u64, slots: &[u64]) -> Vec<u64> {
+    let ((mut replica, mut fx), ballot) = (replica(None), Ballot::ZERO.next_for(LEADER));
+    promise_durably(&mut replica.core, ballot);
     replica.use_budget();
+    replica.executor.set_reservation(Reservation {
+        snapshot_bytes: 18_000,
+        window_bytes: 8000,
+        ..Reservation::default()
+    });
     let report = SpaceReport {
-        room,
-        is_final: true,
+        rooms: Rooms {
+            held: room,
+            next: room,
+            most: room,
+        },
+        is_final: room < ROOM,
         ..SpaceReport::default()
     };
     replica.on_space(NOW, report, &mut fx);
-    (replica, fx)
-}
-
-/// Sends an accept of `operation` at `now`, and returns whether the follower holds it.
-fn takes(
-    (replica, fx): &mut (TestReplica, Effects),
-    now: Mono,
-    slot: u64,
-    operation: Operation<'_>,
-) -> bool {
-    let (ballot, mut batch) = (Ballot::ZERO.next_for(LEADER), BatchBuilder::default());
-    batch.push_apply(
-        SessionId(1),
-        Sequence(slot),
-        Sequence(0),
-        &encoded(operation),
-    );
-    replica.on_accept(now, LEADER, ballot, Slot(slot), batch.finish(), Slot(0), fx);
-    replica.core.acceptor.accepted(Slot(slot)).is_some()
-}
-
-const PUT: Operation<'_> = Operation::Put {
-    key: b"k",
-    value: &[0; 2500],
-};
-
-#[test]
-fn follower_declines_writes_beyond_its_room_but_takes_deletions() {
-    let follower = &mut follower_with(50_000);
-    let taken = (1..10).filter(|slot| takes(follower, NOW, *slot, PUT));
-    assert_eq!(Vec::from_iter(taken), [1, 2, 3]);
-    assert!(takes(follower, NOW, 10, Operation::Delete { key: b"k" }));
-}
-
-#[test]
-fn declined_write_is_taken_once_the_leader_has_waited_for_it() {
-    let follower = &mut follower_with(12_000);
-    assert!(!takes(follower, NOW, 2, PUT));
-    assert!(
-        !takes(follower, NOW, 1, PUT),
-        "the accept was only overtaken"
-    );
-    let later = NOW + follower.0.core.config.retransmit;
-    assert!(takes(follower, later, 2, PUT));
-    assert!(!takes(follower, later, 1, PUT), "both exceed the room");
-    assert!(
-        takes(follower, later, 0, PUT),
-        "no later slot keeps the first one out"
-    );
-}
-
-#[test]
-fn ring_stands_in_for_the_log_space_of_a_repeated_accept() {
-    let is_taken = |room, ring_room| {
-        let follower = &mut follower_with(room);
-        let report = SpaceReport {
-            room,
-            ring_room,
-            is_final: true,
-            ..SpaceReport::default()
-        };
-        follower.0.on_space(NOW, report, &mut follower.1);
-        assert!(!takes(follower, NOW, 0, PUT));
-        let later = NOW + follower.0.core.config.retransmit;
-        takes(follower, later, 0, PUT)
+    assert_eq!(replica.lacks_space(), room < ROOM);
+    let put = encoded(Operation::Put {
+        key: b"k",
+        value: &[0; 2500],
+    });
+    let takes = |slot: &u64| {
+        let mut batch = BatchBuilder::default();
+        batch.push_apply(SessionId(1), Sequence(*slot), Sequence(0), &put);
+        replica.on_accept(
+            NOW,
+            LEADER,
+            ballot,
+            Slot(*slot),
+            batch.finish(),
+            Slot(0),
+            &mut fx,
+        );
+        replica.core.acceptor.accepted(Slot(*slot)).is_some()
     };
-    assert!(!is_taken(4_000, 0));
-    assert!(is_taken(4_000, 100_000));
-    assert!(!is_taken(2_000, 100_000), "the state would exceed the room");
+    slots.iter().copied().filter(takes).collect()
+}
+
+#[test]
+fn lagging_follower_takes_one_window_and_the_first_unapplied_slot() {
+    assert_eq!(taken_with(ROOM, &[1, 2, 3, 4, 5, 0]), [1, 2, 3, 0]);
+}
+
+#[test]
+fn follower_that_has_lost_space_takes_only_what_it_can_compact() {
+    assert_eq!(taken_with(12_000, &[1, 2, 0]), [1, 0]);
+    assert_eq!(taken_with(4000, &[0]), [0; 0]);
 }

@@ -266,7 +266,7 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
         replica.snapshots.retain(snapshot.id(), Some(snapshot));
     }
     replica.core.chosen_log.restart(Slot(8));
-    replica.on_catch_up(NOW, NodeId(1), Slot(4), &mut fx);
+    replica.on_catch_up(NodeId(1), Slot(4), &mut fx);
     let [(_, Message::SnapshotPart { below, .. })] = &fx.sends[..] else {
         panic!("{:?}", fx.sends);
     };

@@ -5,6 +5,7 @@
 //!
 //! - From cluster version 2 on: the number 2^63 (u64), which software version 1 rejects as an applied
 //!   index, and the [membership].
+//! - From cluster version 4 on: whether a reservation has been applied (u8), and if so, that reservation.
 //! - The applied index (u64) and the number of sessions (u32).
 //! - For each session, in order of id: the id, the slot of its latest command, and the sequence
 //!   number below which replies are acknowledged (u64 each); whether it is unused (u8); if so, its
@@ -28,7 +29,7 @@ use super::lru::SessionLru;
 use super::{CachedReply, Executor, Session};
 use crate::bugs::Bug;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
-use crate::codec::{Malformed, membership};
+use crate::codec::{Malformed, membership, reservation};
 use crate::hash::Table;
 use crate::ids::{ClientAddr, CommandPosition, Incarnation, Origin, Sequence, SessionId, Slot};
 use crate::membership::{ClusterVersion, MachineVersion, Membership};
@@ -206,6 +207,7 @@ impl<M: StreamingStateMachine> Executor<M> {
     /// be at the same slot.
     pub(crate) fn set_head(&mut self, head: Executor<()>) {
         self.membership = head.membership;
+        self.reservation = head.reservation;
         self.sessions = head.sessions;
         self.lru = head.lru;
         self.unused = head.unused;
@@ -226,6 +228,12 @@ impl<M: StreamingStateMachine> Executor<M> {
         if let Some(current) = self.bug_snapshot_omits_config(probe) {
             put_u64(&mut out, HAS_MEMBERSHIP);
             membership::put(&mut out, current);
+            if current.version >= ClusterVersion::FOURTH {
+                put_u8(&mut out, u8::from(self.reservation.is_some()));
+                self.reservation
+                    .iter()
+                    .for_each(|it| reservation::put(&mut out, it));
+            }
         }
         put_slot(&mut out, below);
         put_count(&mut out, self.sessions.len());
@@ -278,6 +286,12 @@ impl Executor<()> {
         } else {
             None
         };
+        let has_reservation = (membership.as_ref())
+            .is_some_and(|it| it.version >= ClusterVersion::FOURTH)
+            && from.flag()?;
+        let reservation = has_reservation
+            .then(|| reservation::get(from))
+            .transpose()?;
         let applied_below = from.slot()?;
         let count = from.count(MIN_SESSION_BYTES)?;
         let (mut sessions, mut unused) = (Table::default(), BTreeMap::new());
@@ -297,6 +311,7 @@ impl Executor<()> {
                     .map(|(id, session)| (session.last_used, *id)),
             ),
             membership,
+            reservation,
             sessions,
             unused,
             sessions_max: 0,

@@ -5,13 +5,36 @@ use std::sync::Arc;
 use super::Executor;
 use crate::codec::command;
 use crate::codec::membership::decode_change;
+use crate::codec::reservation;
 use crate::command::Value;
 use crate::ids::Slot;
 use crate::io::Unsupported;
 use crate::membership::{ClusterVersion, MachineVersion, Membership};
+use crate::reservation::Reservation;
 use crate::streaming::StreamingStateMachine;
 
+/// A command of the engine, which is alone in its slot.
+pub(crate) enum EngineCommand {
+    Change(Membership),
+    Reserve(Reservation),
+}
+
 impl<M> Executor<M> {
+    /// Whether the cluster version replicates the reservation.
+    #[inline]
+    pub(crate) fn has_reservations(&self) -> bool {
+        (self.membership.as_ref()).is_some_and(|it| it.version >= ClusterVersion::FOURTH)
+    }
+
+    #[inline]
+    pub(crate) const fn reservation(&self) -> Option<Reservation> {
+        self.reservation
+    }
+
+    pub(crate) const fn set_reservation(&mut self, reservation: Reservation) {
+        self.reservation = Some(reservation);
+    }
+
     #[inline]
     pub(crate) fn machine_version(&self) -> MachineVersion {
         (self.membership.as_ref()).map_or(MachineVersion::FIRST, |it| it.machine_version)
@@ -36,14 +59,17 @@ impl<M: StreamingStateMachine> Executor<M> {
         Unsupported::of_machine_version(self.machine_version(), self.machine.machine_versions())
     }
 
-    /// Checks that this build can apply `value` next. Returns the membership in it, if it is a change.
+    /// Checks that this build can apply `value` next. Returns the command in it, if that is the engine's.
     #[inline]
     pub(crate) fn admit(
         &self,
         slot: Slot,
         value: &Value,
         max_version: ClusterVersion,
-    ) -> Result<Option<Membership>, Unsupported> {
+    ) -> Result<Option<EngineCommand>, Unsupported> {
+        if let Some(next) = reservation::decode(value).filter(|_| self.has_reservations()) {
+            return Ok(Some(EngineCommand::Reserve(next)));
+        }
         let Some(next) = decode_change(value).filter(|it| it.version <= max_version) else {
             command::validate(value).map_err(|cause| Unsupported::Command { slot, cause })?;
             let unsupported = self.unsupported_version().filter(|_| !value.is_noop());
@@ -53,7 +79,7 @@ impl<M: StreamingStateMachine> Executor<M> {
         if found > newest && next.era() == self.era().next() {
             return Err(Unsupported::NewerMachine { found, newest });
         }
-        Ok(Some(next))
+        Ok(Some(EngineCommand::Change(next)))
     }
 
     /// Applies a change of the membership or a raise of a version.

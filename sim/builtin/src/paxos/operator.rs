@@ -50,12 +50,21 @@ pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
             change.force = request.force;
             node.reconfigure(now, &change, out)
         }
-        OperatorCommand::RaiseVersion(versions::UPGRADED) => {
-            node.raise_machine_version(now, versions::UPGRADED_MACHINE, out)
-        }
         OperatorCommand::RaiseVersion(version) => {
-            let version = engine::ClusterVersion(u16::try_from(*version).ok()?);
-            node.raise_version_to(now, version, out)
+            let has_upgrade = *version >= versions::UPGRADED
+                && node
+                    .machine()
+                    .machine_versions()
+                    .contains(&versions::UPGRADED_MACHINE);
+            let cluster =
+                engine::ClusterVersion(u16::try_from(*version).ok()? - u16::from(has_upgrade));
+            let is_raised =
+                |it: &engine::Membership| it.machine_version >= versions::UPGRADED_MACHINE;
+            if has_upgrade && !node.membership().is_some_and(is_raised) {
+                node.raise_machine_version(now, versions::UPGRADED_MACHINE, out)
+            } else {
+                node.raise_version_to(now, cluster, out)
+            }
         }
         OperatorCommand::TransferLeadership(to) => {
             let started = node.transfer_leadership(now, Some(NodeId(to.0)), out);

@@ -72,7 +72,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 38] = [
+const NAMES: [&str; 40] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -111,6 +111,8 @@ const NAMES: [&str; 38] = [
     "room",
     "first-machine-version",
     "budget",
+    "rooms",
+    "rooms-request",
 ];
 
 /// The size of an encoded ballot in bytes.

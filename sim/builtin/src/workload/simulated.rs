@@ -109,6 +109,13 @@ impl<W: Workload> DynWorkload for Simulated<W> {
     }
 }
 
+impl<W: Workload> Simulated<W> {
+    fn upgrades_on_synod(&self) -> bool {
+        // The runs report a panic.
+        self.engine.name() == Synod.name() && catch_unwind(|| self.has_upgrade()).unwrap_or(false)
+    }
+}
+
 /// Defines methods of [`Subject`] that return the engine's answer.
 macro_rules! from_engine {
     ($($method:ident($($name:ident: $type:ty),*) -> $result:ty;)+) => {$(
@@ -132,20 +139,35 @@ impl<W: Workload> Subject for Simulated<W> {
     }
 
     fn versions(&self) -> RangeInclusive<u32> {
-        // The runs report a panic.
-        match self.engine.name() == Synod.name()
-            && catch_unwind(|| self.has_upgrade()).unwrap_or(false)
-        {
-            true => *Synod.versions().start()..=versions::UPGRADED,
+        match self.upgrades_on_synod() {
+            true => *Synod.versions().start()..=versions::NEWEST_UPGRADED,
             false => self.engine.versions(),
         }
+    }
+
+    fn make_deployed(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Box<dyn Process> {
+        let mut deployment = deployment.clone();
+        if deployment.version != versions::with_upgrade(deployment.version)
+            && self.upgrades_on_synod()
+        {
+            deployment.version = versions::with_upgrade(deployment.version);
+        }
+        self.engine.make_deployed(setup, node, &deployment)
     }
 
     fn declared_platform(&self) -> Platform {
         // What another engine declares holds only for its key-value store.
         match self.engine.runner().is_some_and(|it| it.is_server()) {
             true => self.engine.declared_platform(),
-            false => Platform::default(),
+            false => Platform {
+                disk_budget: self.engine.declared_platform().disk_budget,
+                ..Platform::default()
+            },
         }
     }
 
@@ -171,7 +193,6 @@ impl<W: Workload> Subject for Simulated<W> {
         check_founders(founders: &[Node]) -> Result<(), String>;
         format_founder(setup: &Setup, node: Node, deployment: &Deployment) -> Vec<(FileName, Vec<u8>)>;
         format_new_member(setup: &Setup, node: Node, deployment: &Deployment) -> Vec<(FileName, Vec<u8>)>;
-        make_deployed(setup: &Setup, node: Node, deployment: &Deployment) -> Box<dyn Process>;
         tells_facts() -> FactLevel;
         log_events() -> &'static [LogEventKind];
         family() -> ProtocolFamily;

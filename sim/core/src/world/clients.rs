@@ -125,8 +125,9 @@ pub(crate) struct Clients {
 
 impl Clients {
     pub fn new(config: &RunConfig, keys: Keys, count: u16) -> Self {
-        let has_small_sessions =
-            planned_knobs(&config.plan).any(|name| config.platform.session_knobs.contains(&name));
+        let has_small_sessions = planned_knobs(&config.plan)
+            .any(|name| config.platform.session_knobs.contains(&name))
+            || super::disk_budget::may_fill(&config.plan, config.subject, &config.setup);
         let session_limit = config.plan.cluster.knobs.sessions;
         let client = |number| ClientState::new(Client(number), keys.names.len());
         Self {

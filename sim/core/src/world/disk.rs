@@ -698,6 +698,11 @@ impl Disk {
         self.free_bytes() / SECTOR_BYTES
     }
 
+    /// Returns the free space that the file system reports.
+    pub(crate) fn available_bytes(&self) -> u64 {
+        if self.full { 0 } else { self.free_bytes() }
+    }
+
     pub(crate) fn free_bytes(&self) -> u64 {
         self.capacity
             .saturating_sub(self.occupied_bytes)

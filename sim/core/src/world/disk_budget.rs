@@ -26,3 +26,15 @@ pub(super) fn of(plan: &Plan, subject: &dyn Subject, setup: &Setup) -> Option<Di
     let formula = formula.filter(|_| plan.disk.at_budget && subject.workload().is_none())?;
     Some(formula(setup, data_bound(plan), plan.disk.capacity))
 }
+
+/// Whether the engine's disks may fill up, which lets it evict cached replies.
+pub(super) fn may_fill(plan: &Plan, subject: &dyn Subject, setup: &Setup) -> bool {
+    let is_small = |formula: fn(&Setup, _, u64) -> DiskBudget| {
+        // A step takes only a share of the free space, and none while a replica is down.
+        formula(setup, data_bound(plan), u64::MAX).bytes * u64::from(setup.replicas + 1)
+            > plan.disk.capacity
+    };
+    let takes_space = |kind: &str| matches!(kind, "disk-full" | "small-disk" | "tight-disk");
+    (subject.declared_platform().disk_budget)
+        .is_some_and(|it| is_small(it) || plan.faults().any(|it| takes_space(it.kind())))
+}

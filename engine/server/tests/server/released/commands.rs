@@ -142,7 +142,7 @@ fn raise_version_succeeds_once_it_has_raised_all_that_the_members_support() {
     eventually("the raise", || try_run(dir, raise).0);
     assert_eq!(
         run(dir, raise),
-        json!({ "version": 3, "machine_version": 1 })
+        json!({ "version": 4, "machine_version": 1 })
     );
     drop(second);
     let _upgraded = Server::start(dir, "r2", "");

@@ -123,7 +123,7 @@ impl RingWriter {
             .saturating_sub(used + self.open.bytes())
             .min(replaceable);
         LogNeeds {
-            wanted_room: self.full_capacity.min(used.max(2 * self.logged_bytes)),
+            wanted_bytes: 2 * self.full_capacity.min(used.max(2 * self.logged_bytes)),
             blocked_bytes: self.grown_capacity().map(file_bytes),
             fixed_bytes: file_bytes(self.durable.header.capacity),
             bytes_left: Some(if blocked.is_some() { 0 } else { left }),

@@ -142,7 +142,9 @@ impl DynCluster<'_> {
         let Some(process) = &mut machine.process else {
             return;
         };
-
+        if let Some(bytes) = process.free_disk_bytes(now, &input) {
+            *bytes = Some(machine.disk.available_bytes());
+        }
         if self.config.platform.limits_own_steps
             && let Some(system) = process.operating_system()
         {

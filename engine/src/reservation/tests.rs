@@ -1,0 +1,81 @@
+//! Tests of the rules by which a leader sizes the reservation.
+
+use proptest::prelude::*;
+
+use super::*;
+
+const MIB: u64 = 1 << 20;
+
+fn demand(total: u64, replies: u64, bytes: u64, frees_space: bool) -> Demand {
+    let cost = Cost {
+        bytes,
+        growth: bytes,
+    };
+    Demand {
+        state: SnapshotSize { total, replies },
+        pipeline_bytes: bytes,
+        blocked: BlockedCommand { cost, frees_space },
+        batch_bytes: 2 * MIB,
+    }
+}
+
+/// Takes every step from `start` that disks of `room` allow.
+fn settled(start: Reservation, demand: &Demand, room: u64) -> Reservation {
+    let supply = Supply {
+        room,
+        smallest_voter: NodeId(2),
+        ceiling: room,
+    };
+    let steps = std::iter::successors(Some(start), |it| it.next(demand, &supply));
+    let steps: Vec<_> = steps.take(10).collect();
+    assert!(
+        steps.len() < 6,
+        "the reservation does not settle: {steps:#?}"
+    );
+    steps[steps.len() - 1]
+}
+
+#[test]
+fn reservation_follows_the_state_in_large_steps() {
+    let (mut current, mut steps) = (Reservation::default(), 0);
+    for state in (0..1000).chain((0..1000).rev()).map(|it| it * MIB) {
+        let next = settled(current, &demand(state, 0, 100, false), 1 << 40);
+        steps += u32::from(std::mem::replace(&mut current, next) != next);
+        assert!(
+            (state + MIB..=3 * state + 12 * MIB).contains(&next.snapshot_bytes),
+            "{state}: {next:?}"
+        );
+    }
+    assert!(steps < 35, "{steps}");
+}
+
+#[test]
+fn full_disks_name_the_smallest_voter_and_limit_the_replies() {
+    let full = settled(
+        Reservation::default(),
+        &demand(12 * MIB, 4 * MIB, 100, false),
+        16 * MIB,
+    );
+    assert_eq!((full.limited_by, full.room()), (Some(NodeId(2)), 16 * MIB));
+    assert_eq!(full.reply_bytes, full.snapshot_bytes / 16);
+    let write = demand(8 * MIB, 0, MIB, false);
+    let relieved = settled(full, &write, 16 * MIB);
+    assert!(relieved.limited_by.is_none() && relieved.admits_blocked(&write));
+}
+
+proptest! {
+    #[test]
+    fn reservation_settles_within_the_disks_and_admits_a_deletion(
+        room in 16u64 << 10..64 * MIB,
+        demands in prop::collection::vec((0u64..120, 0u64..100, 0u32..22, any::<bool>()), 1..6),
+    ) {
+        let mut current = Reservation::default();
+        for (percent, of_replies, shift, frees_space) in demands {
+            let state = room * percent / 100;
+            current = settled(current, &demand(state, state * of_replies / 100, 1 << shift, frees_space), room);
+            prop_assert!(current.room() <= room);
+            let deletion = demand(state, state * of_replies / 100, 400, true);
+            prop_assert!(settled(current, &deletion, room).admits_blocked(&deletion));
+        }
+    }
+}
