@@ -34,7 +34,7 @@ enum Task {
     CompareProfiles,
     /// Verify that ARM and x86-64 give the same digests, under qemu-user
     CompareArm,
-    /// Type-check the code for macOS, ARM Linux and Windows, with the oldest supported Rust
+    /// Type-check the code for macOS, ARM Linux and Windows
     CheckPlatforms,
     /// Verify that `cargo test --workspace` reuses every crate of `cargo run`
     CheckSharedBuild,
