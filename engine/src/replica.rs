@@ -376,8 +376,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let waits = self.flip(Bug::SlowPromiseNotAwaited, waits, false);
         let (elector, quorum) = (&mut self.core.elector, self.core.members.quorum());
         match elector.on_deadline(now, next, waits, quorum, &mut self.core.probe) {
-            Some(ElectionAction::Canvass(_))
-                if self.repair.is_running() || self.has_outgrown_disk() => {}
+            Some(ElectionAction::Canvass(_)) if self.repair.is_running() => {}
             Some(ElectionAction::Canvass(ballot)) => self.start_pre_vote(now, ballot, fx),
             Some(ElectionAction::StepDown) => self.resign(now, fx),
             None => {}

@@ -11,6 +11,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.stop_proposing(fx);
+        if self.has_outgrown_disk() {
+            return;
+        }
         if !self.eras.may_start_pre_vote(&self.core) {
             return self.bug_removed_campaigns(now, ballot, fx);
         }

@@ -77,22 +77,19 @@ impl Space {
         let base = owned.min(formula.budget_for(wanted) + slack(formula) + fixed_bytes);
         let budget = ledger.budget_bytes.filter(|it| *it <= disk);
         self.share_bytes = budget.unwrap_or(base + (disk - base) / (members + 1));
-        let most = if ledger.is_refused() {
-            self.rooms.held
-        } else {
-            MAX_ROOM
-        };
         // A configured budget must cover the room after a boot with larger blocks too.
         let strictest = budget.map_or(formula, |_| Formula { block_bytes: 4096 });
         let room_of = |bytes: u64| {
             let room = strictest
                 .room_of_budget(bytes.saturating_sub(slack(strictest) + fixed_bytes))
-                .min(most);
+                .min(MAX_ROOM);
             // The free space of a disk in use never stays the same.
             room - room % (1 << room.max(1 << 10).ilog2() >> 10)
         };
-        (self.rooms.next, self.rooms.most) =
-            (room_of(self.share_bytes), room_of(budget.unwrap_or(disk)));
+        (self.rooms.next, self.rooms.most) = match ledger.is_refused() {
+            true => (self.rooms.held, room_of(owned.min(budget.unwrap_or(disk)))),
+            false => (room_of(self.share_bytes), room_of(budget.unwrap_or(disk))),
+        };
     }
 }
 

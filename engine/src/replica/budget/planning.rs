@@ -87,12 +87,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let ((voters, running), current) = (self.limiting_voters(now), self.reservation());
         let room_of = |node| {
             let Rooms { held, next, most } = self.rooms_of(budget, node);
-            held.max(if running.contains(node) { next } else { most })
+            // A voter that is down cannot confirm that it gets all of its free space.
+            held.max(if running.contains(node) {
+                next
+            } else {
+                most - most / 16
+            })
         };
         let me = self.core.config.node;
-        // A voter that cannot hold even the state has failed. Its disk must not stop the others.
+        // A voter whose disk is far too small for the state has failed, and must not stop the others.
         let is_able = |it: &NodeId| {
-            *it == me || room_of(*it) >= budget.state.total + VALUE_FACTOR * MIN_WINDOW_BYTES
+            let Rooms { held, most, .. } = self.rooms_of(budget, *it);
+            *it == me || held.max(most) >= budget.state.total / 2 + VALUE_FACTOR * MIN_WINDOW_BYTES
         };
         let voters: NodeSet = voters.ascending().filter(is_able).collect();
         let smallest = voters
@@ -188,9 +194,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             |it: &Reservation| it.snapshot_bytes < current.snapshot_bytes.min(admitted);
         // The demand and the reports change while the voters get their space, and must not keep a rise from ending.
         let running = rise.filter(|it| it.next.room() <= supply.room && !drops_admitted(&it.next));
+        // Even the smallest window may exceed the supply.
+        let is_possible = |it: &Reservation| it.room() <= supply.room.max(current.room());
         let fresh = || {
             Some(Rise {
-                next: current.next(&demand, &supply)?,
+                next: current.next(&demand, &supply).filter(is_possible)?,
                 since: now,
                 due: None,
             })

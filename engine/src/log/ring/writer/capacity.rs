@@ -19,7 +19,7 @@ use crate::record::Record;
 /// Fixed: it is part of a stored format.
 const CAPACITY_UNIT: u64 = 4 << 10;
 /// A full ring grows unless it is this many times as large as the open records and the next record.
-/// Fixed: at less than 2, a compaction could not make room for that record.
+/// Fixed: at less than 4, a compaction might not make room for that record, and a small disk halves it.
 const CAPACITY_PER_OPEN_BYTE: u64 = 8;
 
 /// Returns the most disk space that a ring of `capacity` takes, with its name.
@@ -46,7 +46,7 @@ impl RingWriter {
     }
 
     /// Returns the capacity of a larger ring, if the next record is blocked and a compaction would not help.
-    fn grown_capacity(&self) -> Option<u64> {
+    fn grown_capacity(&self, disk: &Disk<'_>) -> Option<u64> {
         let (
             bytes,
             RingHeader {
@@ -57,7 +57,10 @@ impl RingWriter {
             },
         ) = (self.blocked_record()?, self.state.header);
         let (used, open) = (self.state.end - tail, self.open.bytes());
-        let is_crowded = CAPACITY_PER_OPEN_BYTE * (open + bytes) > capacity
+        // A larger ring takes its space from the state, so a small disk makes do with a fuller one.
+        let is_small = disk.potential_allowance() < Some(CAPACITY_PER_OPEN_BYTE * capacity);
+        let is_crowded = (CAPACITY_PER_OPEN_BYTE >> u32::from(is_small)) * (open + bytes)
+            > capacity
             || (open > 0 && used + batch_bytes(open) > capacity);
         let needed = (used + self.space_for(bytes)).next_multiple_of(CAPACITY_UNIT);
         (is_crowded || replaces != 0).then_some(needed.max(2 * capacity).min(MAX_CAPACITY))
@@ -70,7 +73,7 @@ impl RingWriter {
             capacity, replaces, ..
         } = self.state.header;
         let allowance = || disk.allowance().unwrap_or(0);
-        let wanted = match self.grown_capacity() {
+        let wanted = match self.grown_capacity(disk) {
             Some(grown) => grown,
             None if capacity < self.full_capacity && replaces == 0 && self.is_open => {
                 let fitting =
@@ -124,7 +127,7 @@ impl RingWriter {
             .min(replaceable);
         LogNeeds {
             wanted_bytes: 2 * self.full_capacity.min(used.max(2 * self.logged_bytes)),
-            blocked_bytes: self.grown_capacity().map(file_bytes),
+            blocked_bytes: self.grown_capacity(disk).map(file_bytes),
             fixed_bytes: file_bytes(self.durable.header.capacity),
             bytes_left: Some(if blocked.is_some() { 0 } else { left }),
             has_garbage: false,
