@@ -115,6 +115,20 @@ impl Reservation {
                 || (is_full && frees_space()))
     }
 
+    /// Returns the limits for a `leader` that holds only a smaller `room`, and whose snapshot has `state_bytes`.
+    #[cold]
+    pub(crate) fn clipped(self, room: u64, state_bytes: u64, leader: NodeId) -> Self {
+        let spare = room.saturating_sub(state_bytes.min(self.snapshot_bytes)) / VALUE_FACTOR;
+        let window_bytes = self.window_bytes.min(spare).min(room / FULL_DIVISOR);
+        Self {
+            snapshot_bytes: self.snapshot_bytes.min(room - VALUE_FACTOR * window_bytes),
+            window_bytes,
+            reply_bytes: 0,
+            limited_by: Some(leader),
+            ..self
+        }
+    }
+
     pub(crate) fn admits_blocked(&self, demand: &Demand) -> bool {
         self.admits(demand.state, demand.blocked.cost, || {
             demand.blocked.frees_space

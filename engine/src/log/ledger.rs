@@ -327,8 +327,10 @@ impl Ledger {
             );
         }
         let debit = self.used_bytes - before;
-        self.has_overdraft |=
-            was_within_limit && self.budget_bytes.is_some() && self.used_bytes > self.limit_bytes;
+        self.has_overdraft |= was_within_limit
+            && self
+                .budget_bytes
+                .is_some_and(|it| self.used_bytes > it.max(self.limit_bytes));
         let allocation = Allocation {
             id,
             op,

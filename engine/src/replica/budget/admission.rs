@@ -27,7 +27,7 @@ pub(super) struct Admission {
     held: Option<BlockedCommand>,
     /// No command is proposed until the slots below this one are applied, because one changes the reservation.
     pub paused_below: Slot,
-    /// From this time on, a leader that cannot hold the state gives way.
+    /// From this time on, a leader that lacks the reserved space gives way.
     yields_from: Mono,
 }
 
@@ -133,9 +133,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return gate;
         };
         (gate.state, gate.unapplied.growth) = (budget.state, budget.admission.growth_bytes);
-        if budget.own.rooms.held < gate.reservation.room()
-            || budget.admission.paused_below > self.applied()
-        {
+        if budget.own.rooms.held < gate.reservation.room() {
+            let me = self.core.config.node;
+            gate.reservation =
+                gate.reservation
+                    .clipped(budget.own.rooms.held, budget.state.total, me);
+        }
+        if budget.admission.paused_below > self.applied() {
             gate.reservation.window_bytes = 0;
         }
         gate
@@ -259,7 +263,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .ascending()
             .filter(|it| !short.contains(*it) && self.followers.answers(now, *it, &self.core));
         let gives_way = budget.own.is_final
-            && reachable < budget.state.total + VALUE_FACTOR * MIN_WINDOW_BYTES
+            && reachable
+                < before
+                    .room()
+                    .max(budget.state.total + VALUE_FACTOR * MIN_WINDOW_BYTES)
             && self.core.members.quorum().is_reached(successors.collect());
         let yields = gives_way && now >= budget.admission.yields_from;
         let machine = self.executor.machine();

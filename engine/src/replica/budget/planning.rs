@@ -106,22 +106,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .min_by_key(|it| room_of(*it))
             .unwrap_or(me);
         let least = room_of(smallest);
-        // A voter that has lost space only blocks rises. The reservation falls for the leader and for its quorum.
-        let of_quorum = running.ascending().map(room_of).filter(|room| {
-            self.is_quorum(
-                running
-                    .ascending()
-                    .filter(|it| room_of(*it) >= *room)
-                    .collect(),
-            )
-        });
-        let needed = of_quorum.max().unwrap_or(MAX_ROOM).min(room_of(me));
-        let logged = self.executor.reservation().map_or(0, |it| it.room());
-        let kept = if needed >= budget.state.total {
-            needed.min(logged)
-        } else {
-            logged
-        };
         // Equal disks would otherwise take turns.
         let is_smallest = |it: &NodeId| voters.contains(*it) && room_of(*it) <= least + least / 8;
         let most = voters
@@ -129,7 +113,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .map(|it| self.rooms_of(budget, it).most)
             .min();
         Supply {
-            room: least.max(kept),
+            // A voter that has lost space only blocks rises.
+            room: least.max(self.executor.reservation().map_or(0, |it| it.room())),
             smallest_voter: current.limited_by.filter(is_smallest).unwrap_or(smallest),
             ceiling: most.unwrap_or(MAX_ROOM),
         }
