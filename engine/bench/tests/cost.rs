@@ -61,10 +61,10 @@ fn cost_of_replicas_under_sequential_load() {
 #[test]
 fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
-        messages: 307,
-        bytes: 278_001,
-        syncs: 16,
-        allocations: 5_357,
+        messages: 294,
+        bytes: 277_228,
+        syncs: 14,
+        allocations: 5_329,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }

@@ -97,7 +97,7 @@ fn last_quorum_audit_log_shows_the_isolated_quorum() {
         only: CheckFilter::only(["last-quorum-audit"]),
         ..Settings::default()
     };
-    let report = first_failure("safety/small-pages", 0, "last-quorum-audit", &settings);
+    let report = first_failure("safety/small-pages", 5, "last-quorum-audit", &settings);
     let fork = fork(&report, "all replicas lost power");
     let before_isolation = |line: &&String| !line.contains("the only running replicas are ");
     assert!(

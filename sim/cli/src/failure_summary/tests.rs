@@ -56,6 +56,22 @@ fn first_failure_where(
     run(seed, Artifacts::EventLog)
 }
 
+/// Returns the first summary of `bug` that lists an `event`, which only some of its failures involve.
+fn summary_listing(scenario: &str, bug: &str, event: &str) -> String {
+    let mut from = 0;
+    loop {
+        let report = first_failure_where(scenario, Some(bug), |record| record.seed >= from);
+        let summary = summarize(&report);
+        if rows_of(&summary, "Events that led to the failure")
+            .concat()
+            .contains(event)
+        {
+            return summary;
+        }
+        from = report.line.record.seed + 1;
+    }
+}
+
 pub(super) fn summarize(run: &JobReport) -> String {
     failure_summary(run, None, "synod replay x")
 }
@@ -145,7 +161,10 @@ fn forgotten_promise_shows_the_promise_and_the_crash() {
 fn assertion_without_a_slot_follows_the_value_being_handled() {
     let expected = ["invokes", "is killed", "executes", "accepts slot"];
     let bug = "dedup-in-leader-memory";
-    assert_explains("storage/past-the-budget", bug, &expected);
+    assert_lists(
+        &summary_listing("storage/past-the-budget", bug, "is killed"),
+        &expected,
+    );
 }
 
 #[test]
@@ -193,23 +212,18 @@ fn session_failure_shows_the_requests_and_the_slot_being_applied() {
 
 #[test]
 fn duplicate_delivery_is_marked() {
-    // In an audit, the first line of the fork names the duplicate.
-    let bug = Some("promise-counted-twice");
-    let report = first_failure_where("safety/promises-held-back", bug, |record| {
-        record
-            .message
-            .as_ref()
-            .is_some_and(|it| !it.contains("in a fork"))
-    });
-    let summary = summarize(&report);
-    let events = rows_of(&summary, "Events that led to the failure").concat();
-    assert!(events.contains(") is duplicated"), "{summary}");
+    let summary = summary_listing(
+        "safety/promises-held-back",
+        "promise-counted-twice",
+        ") is duplicated",
+    );
+    assert_lists(&summary, &[") is duplicated", "receives from"]);
 }
 
 #[test]
 fn observed_value_of_a_failed_operation_has_a_note() {
     let bug = "definite-fail-on-stepdown";
-    let summary = assert_explains("safety/small-pages", bug, &["fails without effect"]);
+    let summary = summary_listing("safety/small-pages", bug, "fails without effect");
     assert!(summary.contains("was reported as failed at #"), "{summary}");
     let replicas = rows_of(&summary, "Replicas at the failure").concat();
     assert!(replicas.contains("last applied slot"), "{summary}");

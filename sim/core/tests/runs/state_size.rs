@@ -4,7 +4,7 @@ use super::*;
 
 fn record(steps: &str) -> RunRecord {
     let plan = plan_from(&format!(
-        "workload = {{ operations = 1, keys = 30, value-size = '1KiB', mix = {{ get = 1 }} }}\nheal.at = '6s'\nengine.snapshot = 0\n{steps}"
+        "workload = {{ operations = 1, keys = 30, value-size = '3KiB', mix = {{ get = 1 }} }}\nheal.at = '6s'\nengine.snapshot = 0\n{steps}"
     ));
     unchecked(plan, &Synod)
 }
