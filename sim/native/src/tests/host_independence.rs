@@ -6,8 +6,8 @@ use super::{empty_disk, output_on, results, shell};
 use crate::kernel::platform::Program;
 use crate::trace::cpu;
 
-const HEADERS: &str = "elf.h signal.h stdio.h string.h sys/auxv.h sys/mman.h sys/syscall.h sys/time.h sys/wait.h \
-                       time.h ucontext.h unistd.h";
+const HEADERS: &str = "elf.h fcntl.h signal.h stdio.h string.h sys/auxv.h sys/mman.h sys/syscall.h sys/time.h \
+                       sys/wait.h time.h ucontext.h unistd.h";
 
 /// Compiles the C `source`, in which `show` prints a result, and returns its results with each of `seeds`.
 fn results_of<const N: usize>(source: &str, seeds: [u64; N]) -> [Vec<String>; N] {
