@@ -55,7 +55,7 @@ pub fn annotations(
 fn title_and_message(failure: &Failure) -> String {
     let title = property(&run_name(&failure.scenario, failure.seed));
     let check = CHECKS.shown(&failure.check);
-    let message = data(&format!("{check}: {}", &failure.message));
+    let message = data(&format!("{check}: {}", failure.message));
     format!("title={title}::{message}")
 }
 

@@ -234,7 +234,7 @@ fn outcome<'a>(
                 CHECKS.shown(&failure.check),
                 runs,
                 count(totals.runs, "run"),
-                &failure.message,
+                failure.message,
                 again.replay_command(failure)
             )
         })

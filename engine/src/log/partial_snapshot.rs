@@ -305,8 +305,8 @@ impl Appender {
                 self.snapshot.length,
                 self.snapshot.sum.into(),
             ];
-            for (field, number) in out[16..40].chunks_exact_mut(8).zip(numbers) {
-                field.copy_from_slice(&number.to_le_bytes());
+            for (field, number) in out[16..40].as_chunks_mut().0.iter_mut().zip(numbers) {
+                *field = number.to_le_bytes();
             }
             identity.put(&mut out);
             sector::write_checksum(&mut out);

@@ -485,7 +485,7 @@ impl Recovery {
         let mut scan = scan.unwrap_or(SnapshotScan::new(number));
         let complete = match scan.push(bytes) {
             Ok(state) => {
-                *loaded = Some(state).filter(|_| self.loading == Some(number));
+                *loaded = (self.loading == Some(number)).then_some(state);
                 if is_full_read(bytes.len()) {
                     let more = ReadTarget::Snapshot(number, scan.offset());
                     self.waiting.push_back(more.job());

@@ -65,7 +65,7 @@ impl Replayed {
 /// Returns the highest group that any valid sector or header mentions.
 pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
     let of = |(number, bytes): (&u64, &Bytes)| {
-        let sectors = (1..).zip(bytes.chunks_exact(SECTOR).skip(1));
+        let sectors = (1..).zip(bytes.as_chunks::<SECTOR>().0.iter().skip(1));
         let groups =
             sectors.filter_map(|(index, bytes)| match Sector::read(*number, index, bytes) {
                 Sector::Valid(head, _) => Some(head.group.max(head.synced)),
@@ -297,7 +297,7 @@ fn decode_sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> 
     let unused = bytes.rchunks(SECTOR).take_while(|sector| is_zero(sector));
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
     let mut sectors: Vec<_> = (1..)
-        .zip(bytes[..used].chunks_exact(SECTOR).skip(1))
+        .zip(bytes[..used].as_chunks::<SECTOR>().0.iter().skip(1))
         .map(|(index, bytes)| Sector::read(number, index, bytes))
         .collect();
     injected::corrupt_entry_forwarded(bytes, &mut sectors, probe);

@@ -158,7 +158,7 @@ pub(crate) fn put_group(
 /// Returns the payload of a group that [`put_group`] encoded.
 pub(crate) fn payload_of(sectors: &[u8]) -> Vec<u8> {
     let mut payload = Vec::with_capacity(sectors.len());
-    for sector in sectors.chunks_exact(SECTOR) {
+    for sector in sectors.as_chunks::<SECTOR>().0 {
         let used = usize::from(u16_at(sector, 24)).min(PAYLOAD_BYTES);
         payload.extend_from_slice(&sector[HEADER_BYTES..HEADER_BYTES + used]);
     }

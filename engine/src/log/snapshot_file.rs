@@ -60,8 +60,8 @@ impl SnapshotFile {
             self.base.segment,
             self.base.group,
         ];
-        for (field, number) in out[8..48].chunks_exact_mut(8).zip(numbers) {
-            field.copy_from_slice(&number.to_le_bytes());
+        for (field, number) in out[8..48].as_chunks_mut().0.iter_mut().zip(numbers) {
+            *field = number.to_le_bytes();
         }
         identity.put(&mut out);
         sector::write_checksum(&mut out);

@@ -306,7 +306,7 @@ impl Trial<'_> {
              Show the run with: {replay}\n\
              Sweep anyway with: {} sweep --no-trial{}",
             self.subject.name(),
-            &failure,
+            failure,
             own_command(),
             self.flags(),
         )))

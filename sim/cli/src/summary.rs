@@ -76,7 +76,7 @@ pub(super) fn print_excuses(
         print(&format!(
             "  excused: {}\n    {}\n",
             run_name(&run.scenario, run.seed),
-            &run.message.unwrap_or_default()
+            run.message.unwrap_or_default()
         ));
     }
     if shown < total {

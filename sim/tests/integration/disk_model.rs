@@ -118,8 +118,8 @@ impl Model {
     }
 
     fn touch(&mut self, from: usize, to: usize, now: u64) {
-        for sector in from / SECTOR..to.div_ceil(SECTOR) {
-            self.marks[sector] = SectorState {
+        for mark in &mut self.marks[from / SECTOR..to.div_ceil(SECTOR)] {
+            *mark = SectorState {
                 changed: now,
                 dirty: true,
             };
@@ -150,8 +150,8 @@ impl Model {
             if self.visible[tail.clone()].iter().any(|byte| *byte != 0) {
                 self.touch(tail.start, tail.end, now);
             }
-            for sector in length.div_ceil(SECTOR)..SECTORS {
-                self.marks[sector].dirty = false;
+            for mark in &mut self.marks[length.div_ceil(SECTOR)..] {
+                mark.dirty = false;
             }
             self.visible[length..].fill(0);
         }

@@ -39,7 +39,9 @@ pub fn prepare(module: &mut [u8]) -> Result<Runtime> {
                     bodies.extend(matches!(import?.ty, TypeRef::Func(_)).then_some(0..0));
                 }
             }
-            Payload::CodeSectionEntry(body) => bodies.push(body.range()),
+            Payload::CodeSectionEntry(body) => {
+                bodies.push(body.range().start as usize..body.range().end as usize);
+            }
             Payload::CustomSection(section) => match section.as_known() {
                 KnownCustom::Name(names) => {
                     waits.extend(names.map_while(Result::ok).flat_map(signal_waits))

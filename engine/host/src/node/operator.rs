@@ -49,13 +49,13 @@ impl StateStream {
             out.append(&mut piece);
             M::save_error(&checkpoint).map_or(Ok(has_more), |error| Err(io::Error::other(error)))
         };
-        Some(Self {
+        let stream = Self {
             applied_index,
             digest: machine.digest(),
             machine_version: node.membership()?.machine_version,
             save: Box::new(save),
-        })
-        .filter(|_| machine.io_error().is_none())
+        };
+        machine.io_error().is_none().then_some(stream)
     }
 }
 

@@ -58,7 +58,7 @@ pub(crate) fn salvage<P: Probe>(
 /// Whether any invalid sector may be a misdirected write of `group`.
 fn has_misdirected_sector(segments: &[(u64, Bytes)], group: u64) -> bool {
     let has_stray = |(number, bytes): &(u64, Bytes)| {
-        let mut sectors = (0..).zip(bytes.chunks_exact(SECTOR));
+        let mut sectors = (0..).zip(bytes.as_chunks::<SECTOR>().0);
         sectors.any(|(index, sector)| {
             u64_at(sector, 4) == group && Sector::read(*number, index, sector) == Sector::Invalid
         })

@@ -401,7 +401,7 @@ impl RingWriter {
         let durable = (self.durable.header.promise.promised, self.durable.last);
         match &mut self.reported {
             None => {
-                self.reported = Some(durable).filter(|_| self.is_open);
+                self.reported = self.is_open.then_some(durable);
                 self.reported.map(|_| LogEvent::Opened)
             }
             Some((promise, _)) if *promise < durable.0 => {

@@ -81,8 +81,8 @@ fn loss_of_groups_synced_before_the_last_promise_is_detected() {
     assert!(logless.len() < files.len() && boot(logless).is_err());
 
     let last = index_of(&files, last_used(&files).as_str());
-    let sectors = files[last].1.chunks_exact(SECTOR);
-    let used = |(at, sector): (usize, &[u8])| sector.iter().any(|byte| *byte != 0).then_some(at);
+    let sectors = files[last].1.as_chunks::<SECTOR>().0.iter();
+    let used = |(at, sector): (usize, &[u8; SECTOR])| (*sector != [0; SECTOR]).then_some(at);
     let used: Vec<usize> = sectors.enumerate().skip(1).filter_map(used).collect();
     for from in used {
         let mut bad = files.clone();

@@ -95,7 +95,7 @@ fn misdirected_last_write_prevents_salvage() {
     let records = some_records(&mut TestRng(1));
     let files = logged(LogMedium::Files, 1, &records, false);
     let last = index_of(&files, last_used(&files).as_str());
-    let mut sectors = files[last].1.chunks_exact(SECTOR);
+    let mut sectors = files[last].1.as_chunks::<SECTOR>().0.iter();
     let used = sectors.rposition(|sector| *sector != [0; SECTOR]);
     let used = used.expect("the segment holds a group") * SECTOR;
     let mut lost = 0;

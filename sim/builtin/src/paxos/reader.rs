@@ -279,8 +279,10 @@ fn decode_accepted(bytes: &[u8]) -> Option<Claim> {
     Some(Claim::Votes(
         ballot,
         slots
-            .chunks_exact(8)
-            .filter_map(|slot| u64_at(slot, 0))
+            .as_chunks()
+            .0
+            .iter()
+            .map(|slot| u64::from_le_bytes(*slot))
             .collect(),
     ))
 }

@@ -28,8 +28,8 @@ impl VisitedStates {
         }
         words[..count].sort_unstable();
         let mut bytes = [0; 18];
-        for (pair, word) in bytes.chunks_exact_mut(2).zip(words) {
-            pair.copy_from_slice(&word.to_le_bytes());
+        for (pair, word) in bytes.as_chunks_mut().0.iter_mut().zip(words) {
+            *pair = word.to_le_bytes();
         }
         let hash = xxh3_64(&bytes[..2 * count]) >> 32;
         let hash = u32::try_from(hash).expect("the upper half of a u64 fits a u32");

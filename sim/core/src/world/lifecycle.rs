@@ -382,9 +382,9 @@ impl<'o> Lifecycle<'_, 'o> {
 fn draw_entropy(choices: &mut dyn DecisionSource, source: FaultSite) -> [u8; 32] {
     choices.about(DecisionTarget::Fault(source));
     let mut bytes = [0; 32];
-    for chunk in bytes.chunks_exact_mut(8) {
+    for chunk in bytes.as_chunks_mut().0 {
         let word = choices.draw(StreamKey::fault(Topic::Boot, source), u64::MAX);
-        chunk.copy_from_slice(&word.to_le_bytes());
+        *chunk = word.to_le_bytes();
     }
     bytes
 }

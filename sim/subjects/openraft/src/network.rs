@@ -81,6 +81,7 @@ impl Link {
     }
 
     /// Sends a snapshot until it is acknowledged, `ttl` has passed or `cancel` completes.
+    #[allow(clippy::result_large_err, reason = "openraft defines the error")]
     pub async fn send_snapshot(
         &self,
         rpc: Request,

@@ -83,7 +83,7 @@ fn promise_copies(files: &[StoredFile]) -> Vec<&[u8]> {
 
 /// Returns a sector that starts with its own checksum, unless it is corrupt or unwritten.
 fn intact_header(file: &StoredFile, index: usize) -> Option<&[u8]> {
-    let sector = file.content.chunks_exact(SECTOR).nth(index)?;
+    let sector = file.content.as_chunks::<SECTOR>().0.get(index)?;
     let is_corrupt = file.corrupt_sectors.contains(&u32::try_from(index).ok()?);
     (!is_corrupt && crc32_iscsi(&sector[4..]).to_le_bytes() == sector[..4]).then_some(sector)
 }

@@ -67,8 +67,9 @@ pub(super) fn decode_stop(value: &[u8]) -> Option<Stop> {
 fn decode_members(bytes: &[u8]) -> Option<(Vec<Member>, &[u8])> {
     let (count, rest) = bytes.split_first()?;
     let (list, rest) = rest.split_at_checked(usize::from(*count) * MEMBER_BYTES)?;
-    let member = |bytes: &[u8]| Some(Member::new(Node(bytes[0]), u32_at(bytes, 1)?.into()));
-    let members: Option<_> = list.chunks_exact(MEMBER_BYTES).map(member).collect();
+    let member =
+        |bytes: &[u8; MEMBER_BYTES]| Some(Member::new(Node(bytes[0]), u32_at(bytes, 1)?.into()));
+    let members: Option<_> = list.as_chunks().0.iter().map(member).collect();
     Some((members?, rest))
 }
 

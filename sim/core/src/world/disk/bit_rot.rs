@@ -269,7 +269,7 @@ fn flipped(mut bytes: [u8; SECTOR], bit: u64) -> [u8; SECTOR] {
 /// Expands a seed into a sector of random bytes (SplitMix64; Steele, Lea and Flood, OOPSLA '14).
 fn noise(mut word: u64) -> [u8; SECTOR] {
     let mut bytes = ZEROS;
-    for chunk in bytes.chunks_exact_mut(8) {
+    for chunk in bytes.as_chunks_mut::<8>().0 {
         word = word.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
