@@ -70,8 +70,11 @@ fn renew(synod: &Path, mut finding: Finding, bug: &str, file: &Path) -> Result<(
     let mut shrink = Command::new(synod);
     shrink.args(["shrink", &run.scenario, "--seed", &run.seed.to_string()]);
     shrink.args(["--bug", bug, "--only", check, "--budget", "1", "--out"]);
-    process::stdout(shrink.arg(file))?;
+    // `shrink` refuses to overwrite the reproducer of another run.
+    let folder = tempfile::tempdir()?;
+    let shrunk = folder.path().join("shrunk.toml");
+    process::stdout(shrink.arg(&shrunk))?;
     let without_label = |line: &str| line.split("  # ").next().unwrap_or(line).to_owned() + "\n";
-    let text: String = workspace::read(file)?.lines().map(without_label).collect();
-    workspace::write(file, text)
+    let text = workspace::read(&shrunk)?;
+    workspace::write(file, String::from_iter(text.lines().map(without_label)))
 }
