@@ -44,7 +44,8 @@ const GROUPS: [Group; 8] = [
         hue: 0,
         messages: "accept|append|append_entries|append-entries|MsgApp|MsgAppend,\
             accepted|append_reply|append-reply|MsgAppResp|MsgAppendResponse,\
-            accept-backlog,digest,low-space,room-request,room,MsgProp|MsgPropose,budget",
+            accept-backlog,digest,low-space,room-request|rooms-request,room|rooms,\
+            MsgProp|MsgPropose,budget",
         events: "accepts,commits,applies,executes,verifies-state,disputes-state",
     },
     Group {

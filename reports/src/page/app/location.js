@@ -1,7 +1,8 @@
-// Keeps the selection, the filters and the view in the URL, so that a link, a reload and Back restore them.
+// Keeps the selection, the filters and the view in the URL, for links, reloads and Back.
 
 /* global clear, cursor, filter, filtered, look, lookAt, page, pointNumbered, select, setAxis */
 /* global slotsOfKey, view, wanted, showDiagram, tell */
+/* global URLSearchParams, clearTimeout, history, location, setTimeout */
 /* exported saveLocationSoon, loadLocation */
 
 // Browsers limit how often a page may replace its URL.
@@ -32,7 +33,8 @@ function saveLocationSoon() {
 function loadLocation() {
   const values = new URLSearchParams(location.hash.slice(1));
   /** @type {(name: string) => number | null} */
-  const numberOf = (name) => (/^\d+$/.test(values.get(name) ?? "") ? Number(values.get(name)) : null);
+  const numberOf = (name) =>
+    /^\d+$/.test(values.get(name) ?? "") ? Number(values.get(name)) : null;
   const number = numberOf("event");
   const point = number === null ? undefined : pointNumbered(number);
   if (!point) return false;
