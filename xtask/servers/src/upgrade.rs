@@ -18,13 +18,25 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     let has_newest_commands = Connection::open(cluster.resp_port(0))?
         .expect("MSETNX probe value", ":1")
         .is_ok();
-    if has_newest_commands {
+    let expect_same_commands = |cluster: &Cluster| {
+        if has_newest_commands {
+            return Ok(());
+        }
+        expect_old_commands(cluster)
+    };
+    for node in 0..NODES {
+        restart(cluster, &load, node, &new)?;
+        expect_same_commands(cluster)?;
+    }
+    if shared_versions(cluster, ["max_version", "max_machine_version"])? == before {
         println!("both builds have the cluster and machine versions {before:?}");
-        for program in [&new, &old, &new] {
+        for program in [&old, &new] {
             (0..NODES).try_for_each(|node| restart(cluster, &load, node, program))?;
         }
     } else {
-        upgrade_and_raise(cluster, &load, (&old, &new), before)?;
+        roll_back_one_node(cluster, &load, &old, &new)?;
+        expect_same_commands(cluster)?;
+        raise(cluster, before)?;
     }
     let mut connection = Connection::open(cluster.resp_port(0))?;
     connection.expect("SET lasting value PX 3600000", "+OK")?;
@@ -41,30 +53,20 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     cluster.compare_digests()
 }
 
-/// Upgrades from a build whose versions are `before`, rolls one node back on the way, and raises the versions.
-fn upgrade_and_raise(
-    cluster: &mut Cluster,
-    load: &Load,
-    (old, new): (&Path, &Path),
-    before: [u64; 2],
-) -> Result {
-    for node in 0..NODES {
-        restart(cluster, load, node, new)?;
-        expect_old_commands(cluster)?;
-    }
-
+/// Rolls one node back, checks that it prevents a raise, and upgrades it again.
+fn roll_back_one_node(cluster: &mut Cluster, load: &Load, old: &Path, new: &Path) -> Result {
     restart(cluster, load, 0, old)?;
     new.clone_into(&mut cluster.program);
     // The leader decides, and only a new one knows of the higher version.
     lead(cluster, 1)?;
     if cluster.run("raise-version --timeout 5s").is_ok() {
-        return Err(
-            "raise-version succeeded with an old node; do the builds differ in their version?"
-                .into(),
-        );
+        return Err("raise-version succeeded with an old node".into());
     }
-    restart(cluster, load, 0, new)?;
-    expect_old_commands(cluster)?;
+    restart(cluster, load, 0, new)
+}
+
+/// Raises the versions of an upgraded cluster, which must still be `before`.
+fn raise(cluster: &Cluster, before: [u64; 2]) -> Result {
     if version(cluster)? != before {
         return Err("the version rose before all nodes were upgraded".into());
     }
@@ -114,11 +116,16 @@ fn await_snapshots(cluster: &Cluster) -> Result {
 
 /// Returns the cluster version and the machine version, once all nodes have the same.
 fn version(cluster: &Cluster) -> Result<[u64; 2]> {
+    shared_versions(cluster, ["version", "machine_version"])
+}
+
+/// Returns a cluster version and a machine version from these keys of the status, once all nodes have the same.
+fn shared_versions(cluster: &Cluster, keys: [&str; 2]) -> Result<[u64; 2]> {
     retry(|| {
         let of = |status: &Value| {
             Some([
-                status["version"].as_u64()?,
-                status["machine_version"].as_u64().unwrap_or(1),
+                status[keys[0]].as_u64()?,
+                status[keys[1]].as_u64().unwrap_or(1),
             ])
         };
         let versions: Vec<_> = cluster.statuses()?.iter().map(of).collect();
