@@ -193,7 +193,8 @@ impl Reservation {
             old if may_stay && (old / 3..=old - old / 8).contains(&expected) => old,
             _ => expected.saturating_add(expected / 2),
         };
-        let snapshot_bytes = wanted_snapshot.min(room.saturating_sub(VALUE_FACTOR * window_bytes));
+        let largest_snapshot = room.saturating_sub(VALUE_FACTOR * window_bytes);
+        let snapshot_bytes = wanted_snapshot.min(largest_snapshot);
 
         // A full cluster stays full until its state is clearly smaller.
         let most = room.saturating_sub(VALUE_FACTOR * least_window.max(bytes));
@@ -201,7 +202,7 @@ impl Reservation {
         let is_full = is_last && needed > most - margin;
         let reply_share =
             (snapshot_bytes / FULL_DIVISOR).min(snapshot_bytes.saturating_sub(machine_bytes) / 2);
-        Self {
+        let mut next = Self {
             snapshot_bytes,
             window_bytes,
             reply_bytes: MAX_REPLY_BYTES
@@ -209,7 +210,12 @@ impl Reservation {
                 .min(if is_full { reply_share } else { u64::MAX }),
             limited_by: is_full.then_some(supply.smallest_voter),
             ceiling: supply.ceiling,
+        };
+        // A full reservation that left room for a rise would rise and fall forever.
+        if is_full && !next.has_reached(supply) {
+            next.snapshot_bytes = largest_snapshot;
         }
+        next
     }
 }
 

@@ -63,6 +63,18 @@ fn full_disks_name_the_smallest_voter_and_limit_the_replies() {
     assert!(relieved.limited_by.is_none() && relieved.admits_blocked(&write));
 }
 
+#[test]
+fn full_reservation_settles_just_below_the_last_step() {
+    let start = Reservation {
+        snapshot_bytes: 92_508,
+        window_bytes: 19_657,
+        ..Reservation::default()
+    };
+    let mut demand = demand(12_791, 4_983, 49_245, false);
+    (demand.blocked.cost.growth, demand.batch_bytes) = (2_113, 8_192);
+    assert_eq!(settled(start, &demand, 172_160).room(), start.room());
+}
+
 proptest! {
     #[test]
     fn reservation_settles_within_the_disks_and_admits_a_deletion(
