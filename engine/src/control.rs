@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use synod_port::files::Bytes;
 
 pub use crate::boots::{BootHistory, BootId};
-pub use crate::budget::Rooms;
+pub use crate::budget::{Capacity, SpaceOffer};
 use crate::ids::{Ballot, Era, Incarnation, NodeSet, Slot};
 use crate::membership::{ClusterVersion, Generation, MachineVersion};
 use crate::time::{Mono, Span};
@@ -110,9 +110,9 @@ pub enum Control {
     /// A report on disk space that builds without cluster version 4 send. It is ignored.
     Budget,
     /// The [disk space](crate::log#disk-space) that the sender holds, and can get.
-    Rooms(Rooms),
-    /// The leader asks the receiver to hold this room for a rise, and to report its rooms.
-    RoomRequest(u64),
+    SpaceOffer(SpaceOffer),
+    /// The leader asks the receiver to hold this capacity for a rise, and to send its offer.
+    SpaceRequest(Capacity),
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

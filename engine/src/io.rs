@@ -263,6 +263,13 @@ pub trait Sink {
         None
     }
 
+    /// Whether a write that is running when the process dies may land after the next boot has started, as with
+    /// asynchronous I/O. The default is `true`, and the node then reuses no file of an earlier boot, but takes all its
+    /// [disk space](crate::log#disk-space) anew. A host with blocking writes and a lock on the directory returns `false`.
+    fn has_late_writes(&self) -> bool {
+        true
+    }
+
     /// Whether the host implements [`memory`](Self::memory). If it does not, which is the default, a
     /// node whose log is on [persistent memory](crate::log::ring) halts with [`Halt::Foreign`].
     #[inline]

@@ -1,7 +1,7 @@
 //! Durable storage: the log, the promise and snapshots.
 //!
-//! This page specifies the on-disk format and recovery. The format is version 4. Versions 2 and 3
-//! are still read. A node may keep its log and its promise in a [`ring`] on persistent memory
+//! This page specifies the on-disk format and recovery. The format is version 5, or version 4 below
+//! cluster version 4. Versions 2 and 3 are still read. A node may keep its log and its promise in a [`ring`] on persistent memory
 //! instead of in files; its snapshots are the same.
 //!
 //! # Conventions
@@ -26,7 +26,7 @@
 //! | `snap-N` | A snapshot. |
 //! | `new-N` | A snapshot that is being written. Recovery removes it. |
 //! | `part-N` | The bytes received so far of a peer's snapshot. |
-//! | `reserve-N` | The ballast: zeros that hold [disk space](#disk-space). |
+//! | `reserve-N` | A free file, which holds [disk space](#disk-space). Its content is never read. |
 //! | `halt-N` | Empty. The node found two different values chosen in slot `N`. |
 //! | `refused-N` | The peer with node id `N` found that these files are an old copy. |
 //!
@@ -59,17 +59,17 @@
 //!
 //! ## Segments
 //!
-//! A segment has the configured length, or is longer if a record needs it. It is shorter if the disk
-//! budget requires that, and the first segment after a restart is as short as possible. A segment is
-//! prepared before use: it is created under a `tmp-` name, extended with zeros, given its header,
-//! synced and renamed to `log-`, and then the directory is synced.
+//! A segment has the length of the free file that it takes; a boot takes the shortest that suffices. A
+//! segment is prepared before use: the file is renamed to `tmp-`, given its header, synced and renamed
+//! to `log-`, and then the directory is synced. The preparation overwrites any old content with zeros,
+//! except for the sectors of the segment `reused_from`.
 //!
 //! Sector 0 is the header:
 //!
 //! | bytes | content |
 //! |---|---|
 //! | 0..4 | checksum of 4..512 |
-//! | 4..8 | magic `SLG4` (`SLG2` and `SLG3` in earlier versions) |
+//! | 4..8 | magic `SLG4`, or `SLG5` if `reused_from` is set (`SLG2` and `SLG3` in earlier versions) |
 //! | 16..24 | segment number |
 //! | 24..32 | `first`: the segment holds no group below this one |
 //! | 32..40 | `synced`: the highest group known to be synced at the time of writing (0: none) |
@@ -79,12 +79,14 @@
 //! | 56..72 | identity |
 //! | 72..80 | `previous`: the segment that the log continues from (0: unknown) |
 //! | 80..88 | `provisional_since`: during a repair, the first file number of that boot, else 0 |
+//! | 88..96 | `reused_from`: the segment that the file held before (0: none) |
 //!
 //! A segment is prepared ahead of need, so its first group may be above `first`. A segment with a
 //! cut is the exception: its first group is `first`, and holds the records of the voided groups
 //! that are still valid.
 //!
-//! Every other sector is all zeros or belongs to a group:
+//! Every other sector is *unwritten* or belongs to a group. An unwritten sector is all zeros, or is
+//! valid at the same index of the segment `reused_from`. A group's sectors are:
 //!
 //! | bytes | content |
 //! |---|---|
@@ -142,7 +144,9 @@
 //! Every boot, and every failed write or fsync of a copy, creates a new pair with the next
 //! generation. The node writes and syncs both copies, syncs the directory, removes all older pairs
 //! and syncs the directory again. Only then does it send a reply that depends on the promise. Every
-//! intact copy is therefore at least as high as every promise that the node has sent.
+//! intact copy is therefore at least as high as every promise that the node has sent. A pair that is
+//! newer than a complete pair with the same ballot was never reported, so a boot first removes one
+//! such pair and reuses its files.
 //!
 //! The copies are also rewritten, with the same ballot, when a segment gets its first synced group.
 //! From then on recovery detects the loss of that segment.
@@ -170,7 +174,7 @@
 //! | bytes | content |
 //! |---|---|
 //! | 0..4 | checksum of 4..512 |
-//! | 4..8 | magic `SSN1` |
+//! | 4..8 | magic `SSN2`: the file may continue after the state. In version 4, `SSN1`: it does not. |
 //! | 8..16 | length of the state in bytes |
 //! | 16..24 | snapshot number |
 //! | 24..32 | the first slot that is not in the snapshot |
@@ -199,7 +203,7 @@
 //!    at most one group is above the watermark.
 //! 4. **Replay.** Every group up to the watermark must be present and complete; anything else is
 //!    corruption. The group above the watermark is valid if it is complete. If one of its sectors
-//!    is all zeros, the group is a torn write and is discarded. Any other invalid sector is
+//!    is unwritten, the group is a torn write and is discarded. Any other invalid sector is
 //!    corruption.
 //! 5. **New segment.** The boot prepares a segment whose header cuts at the watermark, and copies
 //!    the valid group above the watermark, if there is one, into it. The node answers nothing until
@@ -271,22 +275,27 @@
 //! A node holds the space for the cluster's [`Reservation`](crate::reservation::Reservation). The crate's README has
 //! the formula. No file records the space in use; a boot computes it from the lengths of the files.
 //!
-//! Half of the space stays free for a boot and a compaction. When the log has used up the rest, the node removes its
-//! older snapshot and a `part-` file. It then copies the records of the unapplied slots into the first group of a new
-//! segment, and takes a snapshot that needs no earlier segment.
+//! The node holds all of that space as files. To *remove* a segment, ring, snapshot or promise copy is to rename it to
+//! `reserve-N`, and to *create* one is to rename such a file. The content of a free file changes only after a directory
+//! fsync, because a power loss could bring back its old name. `N` modulo 3 tells a boot the file's use: promise, log or
+//! snapshot. A file is unlinked and replaced if an operation on it has failed, if it was mapped, or if a write of an
+//! earlier boot may still reach it.
+//!
+//! The log leaves files free for a boot and a compaction. When it has used up the rest, the node removes its older
+//! snapshot and a `part-` file. It then copies the records of the unapplied slots into the first group of a new segment,
+//! and takes a snapshot that needs no earlier segment.
 
 mod backoff;
-mod ballast;
 pub(crate) mod boot_ledger;
 pub(crate) mod disk;
 mod file_log;
 mod founder_disks;
 pub(crate) mod identity;
 mod interface;
-pub(crate) mod ledger;
 mod medium;
 mod open_records;
 mod partial_snapshot;
+pub(crate) mod pool;
 pub(crate) mod promise;
 pub(crate) mod recovery;
 mod replay;
@@ -304,6 +313,16 @@ mod writer;
 
 pub use medium::{LogMedium, RingSize, RingSizeError};
 pub use recovery::RedundancyLoss;
+
+/// The format in which a node writes new files.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum FileFormat {
+    /// A file has no old content. Release 0.1.5 reads it, so a node writes it below cluster version 4.
+    #[default]
+    Version4,
+    /// A segment or a snapshot may keep the old content of its file.
+    Version5,
+}
 
 #[cfg(test)]
 pub(crate) mod fake_disk;

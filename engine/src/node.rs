@@ -3,7 +3,7 @@
 use synod_assert::limit;
 use synod_port::files::{Bytes, FileName};
 
-use crate::budget::Formula;
+use crate::budget::OVERHEAD_BYTES;
 use crate::bugs::Bug;
 use crate::codec::frame::{self, Class, Header};
 use crate::codec::{control, message, read, request};
@@ -15,7 +15,7 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{ClientAddr, DiskTag, Incarnation, NodeId};
 use crate::io::{Halt, Input, Output, Sink, Unsupported};
 use crate::log::disk::{Disk, DiskState};
-use crate::log::ledger::Ledger;
+use crate::log::pool::FilePool;
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, StoreEvent};
 use crate::membership::{MAX_NODES, MachineVersion};
@@ -32,6 +32,10 @@ use crate::time::{Mono, Now, earlier};
 use boot_exchange::BootExchange;
 use halting::PendingHalt;
 pub use keepalive::{CommandCounter, Keepalive};
+
+/// The most store events in one step. The next step continues with the rest.
+/// Fixed: no step comes near it.
+const MAX_FLUSH_ROUNDS: u32 = 200;
 
 /// The number of frames that a node has dropped in this boot, by reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -100,6 +104,8 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     ops: DiskState,
     /// Whether the host has been told that the boot lacks disk space.
     has_reported_low_space: bool,
+    /// Whether the running step cannot have given the store any work.
+    skips_poll: bool,
     drops: DropCounts,
     /// Empty between steps, as is `buffer`.
     effects: Effects,
@@ -143,15 +149,12 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     }
 
     fn unvalidated(config: Config, options: Options, machine: M, mut probe: P) -> Self {
-        let formula = Formula {
-            block_bytes: config.block_bytes.into(),
-        };
         let limit_bytes = options.disk_budget_bytes.map(|bytes| {
             let is_omitted = probe.flip(Bug::BudgetOmitsHeaders, false, true);
-            bytes.saturating_add(if is_omitted { formula.overhead() } else { 0 })
+            bytes.saturating_add(if is_omitted { OVERHEAD_BYTES } else { 0 })
         });
         Self {
-            ops: DiskState::with_ledger(Ledger::new(formula, limit_bytes)),
+            ops: DiskState::with_pool(FilePool::new(limit_bytes)),
             options,
             before_recovery: Some((machine, probe)),
             replica: None,
@@ -166,6 +169,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             peer_incarnations: Vec::new(),
             boots: None,
             has_reported_low_space: false,
+            skips_poll: false,
             drops: DropCounts::default(),
             effects: Effects::default(),
             buffer: Vec::new(),
@@ -212,7 +216,12 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             }
             Input::Boot { .. } => (),
             Input::Message { from, bytes } => self.on_message(now, from, bytes, out),
-            Input::Request { from, bytes } => self.on_request(now, from, bytes),
+            Input::Request { from, bytes } => {
+                self.on_request(now, from, bytes);
+                // Most requests only join a batch, which leaves the store nothing new to do.
+                let is_held = (self.replica.as_ref()).is_some_and(|it| it.core.proposer.is_held);
+                self.skips_poll = self.effects.records.is_empty() && !is_held;
+            }
             Input::Campaign => {
                 if let Some(replica) = &mut self.replica {
                     replica.on_campaign(now, &mut self.effects);
@@ -303,7 +312,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// reports the second case too.
     #[must_use]
     pub fn is_low_on_space(&self) -> bool {
-        let is_boot_stuck = || self.ops.ledger().is_some_and(Ledger::has_lacked_space);
+        let is_boot_stuck = || self.ops.pool().is_some_and(FilePool::has_lacked_space);
         self.replica
             .as_ref()
             .map_or_else(is_boot_stuck, Replica::is_low_on_space)
@@ -324,7 +333,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     #[must_use]
     pub fn known_files(&self) -> Option<Vec<FileName>> {
         let mut files = self.store.as_ref()?.known_files()?;
-        files.extend(self.ops.ledger().and_then(Ledger::ballast_file));
+        files.extend(self.ops.pool()?.free_files().map(|it| it.0));
         Some(files)
     }
 
@@ -555,7 +564,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     fn flush(&mut self, now: Now, out: &mut impl Sink) {
         // A promise that is already durable is reported at once. That can produce more effects, but
         // no further promise, so the loop ends.
-        loop {
+        for _ in 0..MAX_FLUSH_ROUNDS {
             if let Some(replica) = &mut self.replica {
                 replica.check_machine(&mut self.effects);
             }
@@ -621,6 +630,12 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             };
             self.on_store_event(now, event, out);
         }
+        contract!(
+            self.probe(),
+            StepEnds,
+            false,
+            "the replica and its store still had work after {MAX_FLUSH_ROUNDS} rounds"
+        );
     }
 
     /// Shortens the wait of the next boot, once the leases of earlier boots have ended.
@@ -635,6 +650,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Lets the store act on the replica's current state.
     #[inline]
     fn poll_store(&mut self, now: Mono, out: &mut impl Sink) -> Option<StoreEvent> {
+        if std::mem::take(&mut self.skips_poll) {
+            return None;
+        }
         let (store, replica) = (self.store.as_mut()?, self.replica.as_mut()?);
         let disk = &mut Disk::new(&mut self.ops, out);
         store.poll(now, replica.compaction(), disk, replica.probe_mut())

@@ -121,6 +121,10 @@ impl<S: Sink, F: FnMut(Notification)> Sink for Notifying<'_, S, F> {
         self.outputs.free_disk_bytes()
     }
 
+    fn has_late_writes(&self) -> bool {
+        self.outputs.has_late_writes()
+    }
+
     #[inline]
     fn wants_notifications(&self) -> bool {
         true

@@ -44,6 +44,9 @@ pub struct Options {
     ///
     /// A limit below twice [`window`](crate::config::Config::window) also slows healthy peers.
     pub peer_window: Option<usize>,
+    /// How long a batch may wait while it is not twice as large as the last one in flight. Fewer batches need fewer
+    /// fsyncs and messages. At most 1 second; default 0.
+    pub busy_batch_delay: Span,
     /// The time after which the node halts if its disk completes no write, or if it leads and cannot
     /// commit. Above 0; default `None`, with which the node keeps trying.
     pub stuck_timeout: Option<Span>,
@@ -97,6 +100,7 @@ impl Default for Options {
             transfer_timeout: None,
             compares_digests: true,
             peer_window: None,
+            busy_batch_delay: Span(0),
             stuck_timeout: None,
             aborts_requests: false,
             greets_at_boot: true,
@@ -174,6 +178,9 @@ impl Options {
             .is_some_and(|it| it < MIN_DISK_BUDGET_BYTES)
         {
             return Err("`disk_budget_bytes` must be at least 128 KiB");
+        }
+        if self.busy_batch_delay > Span::from_millis(1000) {
+            return Err("`busy_batch_delay` must be at most 1 second");
         }
         if self.peer_window == Some(0) {
             return Err("`peer_window` must be at least 1");

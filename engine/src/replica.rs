@@ -323,8 +323,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     self.consider_handover(now);
                 }
             }
-            Control::Rooms(rooms) => self.on_rooms(now, from, rooms, fx),
-            Control::RoomRequest(room) => self.on_room_request(now, from, room),
+            Control::SpaceOffer(offer) => self.on_space_offer(now, from, offer, fx),
+            Control::SpaceRequest(capacity) => self.on_space_request(now, from, capacity),
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,

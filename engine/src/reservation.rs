@@ -2,7 +2,7 @@
 
 use synod_assert::{Limit, limit};
 
-use crate::budget::VALUE_FACTOR;
+use crate::budget::{Capacity, VALUE_FACTOR};
 use crate::ids::NodeId;
 
 /// The limit on all cached replies while the disks have space.
@@ -89,9 +89,13 @@ pub(crate) struct Supply {
 }
 
 impl Reservation {
-    /// Returns the [room](crate::budget) that a voter holds for this reservation.
+    /// Returns the capacity that a voter holds for this reservation.
+    pub(crate) const fn capacity(&self) -> Capacity {
+        Capacity::new(self.snapshot_bytes, self.window_bytes)
+    }
+
     pub(crate) const fn room(&self) -> u64 {
-        self.snapshot_bytes + VALUE_FACTOR * self.window_bytes
+        self.capacity().room()
     }
 
     /// Whether unapplied commands of this `cost` fit beside `state`.
@@ -115,20 +119,6 @@ impl Reservation {
                 || (is_full && frees_space()))
     }
 
-    /// Returns the limits for a `leader` that holds only a smaller `room`, and whose snapshot has `state_bytes`.
-    #[cold]
-    pub(crate) fn clipped(self, room: u64, state_bytes: u64, leader: NodeId) -> Self {
-        let spare = room.saturating_sub(state_bytes.min(self.snapshot_bytes)) / VALUE_FACTOR;
-        let window_bytes = self.window_bytes.min(spare).min(room / FULL_DIVISOR);
-        Self {
-            snapshot_bytes: self.snapshot_bytes.min(room - VALUE_FACTOR * window_bytes),
-            window_bytes,
-            reply_bytes: 0,
-            limited_by: Some(leader),
-            ..self
-        }
-    }
-
     pub(crate) fn admits_blocked(&self, demand: &Demand) -> bool {
         self.admits(demand.state, demand.blocked.cost, || {
             demand.blocked.frees_space
@@ -143,7 +133,7 @@ impl Reservation {
     /// Returns the reservation for `demand`, unless this one is close enough to it.
     pub(crate) fn next(&self, demand: &Demand, supply: &Supply) -> Option<Self> {
         // A command that would be refused anyway must not take the space of the state for its window.
-        let next = Some(self.sized(demand, supply, demand.blocked.cost.bytes))
+        let mut next = Some(self.sized(demand, supply, demand.blocked.cost.bytes))
             .filter(|it| it.admits_blocked(demand))
             .unwrap_or_else(|| self.sized(demand, supply, 0));
         let has_halved = |old: u64, new: u64| new <= old / 2 && new < old;
@@ -155,21 +145,31 @@ impl Reservation {
             || has_halved(self.window_bytes, next.window_bytes)
             || has_halved(next.window_bytes, self.window_bytes)
             || (next.admits_blocked(demand) && !self.admits_blocked(demand));
+        // A voter holds both reservations during a change. If that is too much, the part that falls goes first.
+        let (both, common) = (
+            self.capacity().join(next.capacity()),
+            self.capacity().meet(next.capacity()),
+        );
+        if both.room() > supply.room.max(self.room()) && common != self.capacity() {
+            (next.snapshot_bytes, next.window_bytes) = (common.snapshot_bytes, common.window_bytes);
+        }
         is_due.then_some(next)
     }
 
     /// Shares `supply` between the state and a window that holds at least `command_bytes`.
     fn sized(&self, demand: &Demand, supply: &Supply, command_bytes: u64) -> Self {
-        let is_last = self.has_reached(supply);
-        let room = if is_last {
-            supply.room.min(self.room())
-        } else {
-            supply.room
+        let room = match self.has_reached(supply) {
+            true => supply.room.min(self.room()),
+            false => supply.room,
         };
+        // A full cluster stays full while its space moves between the state and the window.
+        let is_last = self.has_reached(supply)
+            || (self.limited_by.is_some() && supply.ceiling <= self.ceiling);
         let Cost { bytes, growth } = demand.blocked.cost;
         let needed = demand.state.total.saturating_add(growth);
         let least_window = (room / FULL_DIVISOR)
             .min(demand.batch_bytes)
+            .min(room.saturating_sub(demand.state.total) / VALUE_FACTOR)
             .max(MIN_WINDOW_BYTES);
 
         let pipeline = MAX_WINDOW_BYTES

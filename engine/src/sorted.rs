@@ -72,6 +72,7 @@ impl<K, T> SortedDeque<K, T> {
 
 impl<K: Key, T> SortedDeque<K, T> {
     /// Returns the value of `key`.
+    #[inline]
     pub fn get(&self, key: K) -> Option<&T> {
         let at = self.find(key).ok()?;
         self.entries.get(at).map(|(_, value)| value)
@@ -169,7 +170,7 @@ impl<K: Key, T> SortedDeque<K, T> {
     }
 
     /// Returns the index of `key`, or as the error the index at which to insert it.
-    #[inline]
+    #[inline(always)]
     fn find(&self, key: K) -> Result<usize, usize> {
         let end = self.entries.len();
         match self.entries.back().map(|(last, _)| key.cmp(last)) {

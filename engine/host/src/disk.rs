@@ -1,5 +1,6 @@
 //! Performs the engine's disk operations on a real file system.
 
+mod allocation;
 mod files;
 mod mapped;
 mod presence;
@@ -7,4 +8,4 @@ mod threads;
 mod uncached;
 
 pub(crate) use files::{DiskResult, Files};
-pub(crate) use threads::{Completion, DiskThreads};
+pub(crate) use threads::{Completion, DiskThreads, is_segment};

@@ -295,8 +295,8 @@ pub struct HostBuilder {
     /// `batch_bytes` of 2 MiB, a `batch_delay` of one turn of the event loop, a `queue` of 16,384
     /// and a `segment_bytes` of 8 MiB. `cluster`, `node`, `nodes` and `sessions` must stay as they are.
     pub config: Config,
-    /// The engine's options. `peer_window` is 256. `max_drift` is unset, so no answer depends on the
-    /// clock; for leases, set it to [`MAX_CLOCK_DRIFT_PPM`](crate::MAX_CLOCK_DRIFT_PPM).
+    /// The engine's options. `peer_window` is 256, and `busy_batch_delay` is 1 ms. `max_drift` is unset, so no answer
+    /// depends on the clock; for leases, set it to [`MAX_CLOCK_DRIFT_PPM`](crate::MAX_CLOCK_DRIFT_PPM).
     pub options: Options,
     /// The address on which to listen. Default: the node's address in its manifest.
     pub listen: Address,
@@ -328,6 +328,7 @@ impl HostBuilder {
         let manifest = Manifest::read(&dir)?;
         let mut options = Options::default();
         options.peer_window = Some(256);
+        options.busy_batch_delay = Span::from_millis(1);
         Ok(Self {
             config: Config {
                 batch_count: 1024,

@@ -127,9 +127,9 @@ pub struct Counters {
     pub sync_nanos: u64,
     /// Bytes that the engine wrote to its files.
     pub bytes_written: u64,
-    /// Bytes of zeros with which the host preallocated files.
+    /// Bytes by which the node has lengthened its free files.
     pub bytes_preallocated: u64,
-    /// Disk operations that failed with an I/O error or for lack of space.
+    /// Disk operations that failed with an I/O error.
     pub disk_errors: u64,
     /// Bytes queued for peers.
     pub peer_bytes_sent: u64,

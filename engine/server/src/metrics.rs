@@ -265,7 +265,7 @@ fn render(status: &NodeStatus, usage: &Usage, resp: &RespServer) -> String {
         ),
         (
             "preallocated_bytes",
-            "Bytes of zeros written to preallocate files",
+            "Bytes by which free files were lengthened",
             own.bytes_preallocated,
         ),
         (

@@ -9,6 +9,7 @@ mod discovery;
 mod error;
 mod intake;
 mod reply;
+mod reply_room;
 mod request;
 mod server;
 mod session;

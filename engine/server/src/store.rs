@@ -47,7 +47,7 @@ use synod_engine::key_value::{KEY_MAX, KeyValue};
 use synod_engine::membership::{ClusterVersion, MachineVersion};
 use synod_engine::state_machine::StateMachine;
 use synod_host::Call;
-pub(crate) use timed::{TICK_REQUEST, TimedStore};
+pub(crate) use timed::{REPLY_TOO_LONG, TICK_REQUEST, TimedStore, limited_read};
 
 /// The longest key, in bytes.
 pub const MAX_KEY_BYTES: usize = KEY_MAX;
@@ -122,22 +122,25 @@ impl Store {
         }
     }
 
-    /// Runs a read as of the clock reading that `clock_millis` returns, or else as of the last tick.
+    /// Runs a read as of the clock reading that `clock_millis` returns, or else as of the last tick. Returns whether
+    /// its responses fit the `reply_limit`.
     fn read_at(
         &self,
         clock_millis: impl FnOnce() -> Option<u64>,
-        operation: &[u8],
+        (operation, reply_limit): (&[u8], Option<usize>),
         result: &mut Vec<u8>,
-    ) {
+    ) -> bool {
         let parsed = self.decode(operation);
         let mut commands = parsed.iter().flat_map(|it| &it.commands);
         let now = commands
             .any(Command::reads_clock)
             .then(clock_millis)
             .flatten();
-        run(parsed, result, |_, command, allowance, result| {
+        let allowance = run(parsed, result, |_, command, allowance, result| {
+            allowance.reply_limit = reply_limit;
             queries::query(self, now, command, allowance, result)
         });
+        !allowance.exceeds_reply_limit
     }
 
     /// Overlaps the cache misses of an operation's commands, which otherwise dominate its cost.
@@ -186,7 +189,7 @@ impl StateMachine for Store {
     }
 
     fn read(&self, operation: &[u8], result: &mut Vec<u8>) {
-        self.read_at(|| None, operation, result);
+        self.read_at(|| None, (operation, None), result);
     }
 
     /// Until cluster version 3, this is the digest of the entries.
@@ -298,11 +301,12 @@ fn run(
         &mut Allowance,
         &mut Vec<u8>,
     ) -> Result<(), CommandError>,
-) {
-    let Some(Parsed { mode, commands }) = parsed else {
-        return Response::Error(CommandError::Malformed).encode(result);
-    };
+) -> Allowance {
     let mut allowance = Allowance::default();
+    let Some(Parsed { mode, commands }) = parsed else {
+        Response::Error(CommandError::Malformed).encode(result);
+        return allowance;
+    };
     for command in &commands {
         let start = result.len();
         if let Err(error) = execute(mode, command, &mut allowance, result) {
@@ -314,6 +318,7 @@ fn run(
             break;
         }
     }
+    allowance
 }
 
 /// Parses the canonical decimal form of an integer, which is the only one that Redis takes.

@@ -1046,7 +1046,7 @@ bugs! {
         "past bug of this engine";
     BudgetOmitsHeaders = "budget-omits-headers",
         "wal-fsync-recovery", "resource-leak", "easy",
-        "The ledger does not count file headers and promises against the disk budget.",
+        "The node does not count file headers and promises against the disk budget.",
         "synthetic (incomplete accounting)";
     RereadLogAlwaysTrusted = "reread-log-always-trusted",
         "corruption-handling", "durability-loss", "hard",

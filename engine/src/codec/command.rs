@@ -102,14 +102,23 @@ pub(crate) fn validate(value: &Value) -> Result<(), Malformed> {
 /// instead of applying a value that has such a command.
 #[inline]
 pub fn commands(value: &Value) -> impl Iterator<Item = Command<'_>> {
-    let mut from = Reader::new(&value.0);
-    std::iter::from_fn(move || {
-        let command = command(&mut from).ok();
+    Commands(Reader::new(&value.0))
+}
+
+/// Unlike a closure, its `next` can be forced inline, so the commands stay in registers.
+struct Commands<'a>(Reader<'a>);
+
+impl<'a> Iterator for Commands<'a> {
+    type Item = Command<'a>;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<Command<'a>> {
+        let command = command(&mut self.0).ok();
         if command.is_none() {
-            from = Reader::new(&[]);
+            self.0 = Reader::new(&[]);
         }
         command
-    })
+    }
 }
 
 // Inlined into `validate`, this only checks bounds and builds no command.

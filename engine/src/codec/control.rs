@@ -6,11 +6,11 @@ use synod_port::files::Bytes;
 use crate::boots::{Boot, BootHistory, BootId, MAX_BOOTS, Progress};
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
-use crate::codec::reservation::get_size;
+use crate::codec::reservation::{get_capacity, get_size};
 use crate::codec::wire::{
-    Reader, put_ballot, put_bytes, put_count, put_slot, put_u8, put_u32, put_u64,
+    Reader, put_ballot, put_bytes, put_count, put_slot, put_u8, put_u32, put_u64, put_u64s,
 };
-use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId, Rooms};
+use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId, SpaceOffer};
 use crate::ids::{ClusterId, Era, Incarnation, NodeId, NodeSet};
 use crate::leadership::MAX_POLICY_DATA_BYTES;
 use crate::membership::{ClusterVersion, Generation, MachineVersion};
@@ -40,8 +40,8 @@ const MAX_MACHINE_VERSION: u8 = 33;
 const KEEPALIVE: u8 = 34;
 const FIRST_MACHINE_VERSION: u8 = 37;
 const BUDGET: u8 = 38;
-const ROOMS: u8 = 39;
-const ROOM_REQUEST: u8 = 40;
+const SPACE_OFFER: u8 = 39;
+const SPACE_REQUEST: u8 = 40;
 
 /// Fixed: it is the length of a released message.
 const BUDGET_BYTES: usize = 17;
@@ -70,8 +70,8 @@ pub const fn kind(control: &Control) -> u8 {
         Control::Keepalive(_) => KEEPALIVE,
         Control::FirstMachineVersion(_) => FIRST_MACHINE_VERSION,
         Control::Budget => BUDGET,
-        Control::Rooms(_) => ROOMS,
-        Control::RoomRequest(_) => ROOM_REQUEST,
+        Control::SpaceOffer(_) => SPACE_OFFER,
+        Control::SpaceRequest(_) => SPACE_REQUEST,
     }
 }
 
@@ -109,10 +109,10 @@ fn put(out: &mut Vec<u8>, control: &Control) {
         }
         Control::Keepalive(ballot) => put_ballot(out, *ballot),
         Control::Budget => out.extend([0; BUDGET_BYTES]),
-        Control::Rooms(it) => [it.held, it.next, it.most]
-            .into_iter()
-            .for_each(|it| put_u64(out, it)),
-        Control::RoomRequest(room) => put_u64(out, *room),
+        Control::SpaceOffer(SpaceOffer { held, next, most }) => {
+            put_u64s(out, [held.snapshot_bytes, held.window_bytes, *next, *most])
+        }
+        Control::SpaceRequest(it) => put_u64s(out, [it.snapshot_bytes, it.window_bytes]),
         Control::TakeOver {
             ballot,
             chosen_below,
@@ -177,12 +177,12 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         FIRST_MACHINE_VERSION => Control::FirstMachineVersion(MachineVersion(from.u16()?)),
         KEEPALIVE => Control::Keepalive(from.ballot()?),
         BUDGET => from.take(BUDGET_BYTES).map(|_| Control::Budget)?,
-        ROOMS => Control::Rooms(Rooms {
-            held: get_size(&mut from)?,
+        SPACE_OFFER => Control::SpaceOffer(SpaceOffer {
+            held: get_capacity(&mut from)?,
             next: get_size(&mut from)?,
             most: get_size(&mut from)?,
         }),
-        ROOM_REQUEST => Control::RoomRequest(get_size(&mut from)?),
+        SPACE_REQUEST => Control::SpaceRequest(get_capacity(&mut from)?),
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
@@ -400,12 +400,12 @@ mod tests {
             Control::FirstMachineVersion(MachineVersion(299)),
             Control::Keepalive(ballot),
             Control::Budget,
-            Control::Rooms(Rooms {
-                held: 1,
+            Control::SpaceOffer(SpaceOffer {
+                held: crate::budget::Capacity::new(1, 4),
                 next: 2,
                 most: 1 << 40,
             }),
-            Control::RoomRequest(3),
+            Control::SpaceRequest(crate::budget::Capacity::new(3, 5)),
         ] {
             let bytes = encode(
                 &mut Vec::new(),

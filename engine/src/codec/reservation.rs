@@ -8,6 +8,7 @@
 //!
 //! The command is the byte 4 followed by this encoding. It is the only command in its slot.
 
+use crate::budget::Capacity;
 use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_u8, put_u64s};
 use crate::command::Value;
@@ -52,6 +53,10 @@ pub(crate) fn get(from: &mut Reader<'_>) -> Result<Reservation, Malformed> {
         ceiling: get_size(from)?,
         limited_by: from.flag()?.then(|| from.node()).transpose()?,
     })
+}
+
+pub(crate) fn get_capacity(from: &mut Reader<'_>) -> Result<Capacity, Malformed> {
+    Ok(Capacity::new(get_size(from)?, get_size(from)?))
 }
 
 /// Reads a size of at most [`MAX_ROOM`](crate::budget::MAX_ROOM).

@@ -51,6 +51,7 @@ pub(crate) fn put_ballot(out: &mut Vec<u8>, ballot: Ballot) {
 }
 
 /// Appends the length (u32) and then the bytes.
+#[inline]
 pub(crate) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     put_u32(
         out,

@@ -1,12 +1,13 @@
 //! Submission of disk operations, singly or as a sequential [`Script`], and background removal of
-//! obsolete files. A node's operations pass through its [`Ledger`].
+//! obsolete files. A node's operations pass through its [`FilePool`].
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
 use crate::io::{Output, Sink};
+use crate::log::FileFormat;
 use crate::log::backoff::Backoff;
-use crate::log::ledger::{Goals, Ledger};
+use crate::log::pool::{FilePool, Goals, OldContent};
 use crate::time::{Mono, earlier};
 
 /// Allocates operation ids and tracks the removal of obsolete files.
@@ -22,33 +23,34 @@ pub(crate) struct DiskState {
     /// Files whose removal failed and awaits a retry.
     failed_removals: Vec<FileName>,
     backoff: Backoff,
-    /// Without a ledger, as in a tool that only reads, space is unlimited.
-    ledger: Option<Box<Ledger>>,
+    /// Without a pool, as in a tool that only reads, space is unlimited.
+    pool: Option<Box<FilePool>>,
+    format: FileFormat,
 }
 
 impl DiskState {
-    pub(crate) fn with_ledger(ledger: Ledger) -> Self {
+    pub(crate) fn with_pool(pool: FilePool) -> Self {
         Self {
-            ledger: Some(Box::new(ledger)),
+            pool: Some(Box::new(pool)),
             ..Self::default()
         }
     }
 
-    pub(crate) fn ledger(&self) -> Option<&Ledger> {
-        self.ledger.as_deref()
+    pub(crate) fn pool(&self) -> Option<&FilePool> {
+        self.pool.as_deref()
     }
 
-    /// Returns the time at which failed removals, and the ledger's own operations, are retried.
+    /// Returns the time at which failed removals, and the pool's own operations, are retried.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Mono> {
         earlier(
             self.backoff.until(),
-            self.ledger().and_then(Ledger::deadline),
+            self.pool().and_then(FilePool::deadline),
         )
     }
 }
 
-/// Appends operations to the outputs of the current step, without a debit.
+/// Appends operations to the outputs of the current step, past the pool.
 pub(super) struct Submitter<'a> {
     last_id: &'a mut u64,
     out: &'a mut dyn Sink,
@@ -82,61 +84,60 @@ impl<'a> Disk<'a> {
     pub(crate) fn submit(&mut self, what: DiskOp) -> OpId {
         self.ops.last_id += 1;
         let op = OpId(self.ops.last_id);
-        if self.ops.ledger.is_some() {
-            self.with_ledger(|ledger, out| ledger.submit(op, what, out));
+        if self.ops.pool.is_some() {
+            self.with_pool(|pool, out| pool.submit(op, what, out));
         } else {
             self.out.push(Output::Disk { op, what });
         }
         op
     }
 
-    /// Calls `act` with the ledger, and then lets the ledger start its operations.
-    fn with_ledger<T>(
+    /// Calls `act` with the pool, and then lets the pool start its operations.
+    fn with_pool<T>(
         &mut self,
-        act: impl FnOnce(&mut Ledger, &mut Submitter<'_>) -> T,
+        act: impl FnOnce(&mut FilePool, &mut Submitter<'_>) -> T,
     ) -> Option<T> {
-        let ledger = self.ops.ledger.as_deref_mut()?;
+        let pool = self.ops.pool.as_deref_mut()?;
         let out = &mut Submitter {
             last_id: &mut self.ops.last_id,
             out: self.out,
         };
-        let result = act(ledger, out);
-        ledger.advance(out);
+        let result = act(pool, out);
+        pool.advance(out);
         Some(result)
     }
 
-    pub(crate) fn ledger(&self) -> Option<&Ledger> {
-        self.ops.ledger()
+    pub(crate) fn pool(&self) -> Option<&FilePool> {
+        self.ops.pool()
     }
 
-    /// See [`Ledger::allowance`].
-    pub(crate) fn allowance(&self) -> Option<u64> {
-        self.ledger().map_or(Some(u64::MAX), Ledger::allowance)
+    pub(crate) const fn format(&self) -> FileFormat {
+        self.ops.format
     }
 
-    /// See [`Ledger::potential_allowance`].
-    pub(crate) fn potential_allowance(&self) -> Option<u64> {
-        self.ledger()
-            .map_or(Some(u64::MAX), Ledger::potential_allowance)
-    }
-
-    /// See [`Ledger::potential_free_bytes`].
-    pub(crate) fn potential_free_bytes(&self) -> u64 {
-        self.ledger().map_or(u64::MAX, Ledger::potential_free_bytes)
+    pub(crate) const fn set_format(&mut self, format: FileFormat) {
+        self.ops.format = format;
     }
 
     pub(crate) fn set_goals(&mut self, goals: Goals) {
-        self.with_ledger(|ledger, _| ledger.set_goals(goals));
+        self.with_pool(|pool, _| pool.set_goals(goals));
+    }
+
+    /// Returns the creation of `file`, to be submitted next. See [`FilePool::order`].
+    pub(crate) fn order(&mut self, file: FileName, length: u64) -> DiskOp {
+        self.with_pool(|pool, _| pool.order(file, length));
+        DiskOp::Create(file)
+    }
+
+    /// Removes a file whose `content` its next user need not overwrite.
+    pub(crate) fn remove_with(&mut self, file: FileName, content: OldContent) {
+        self.with_pool(|pool, _| pool.set_content(file, content));
+        self.remove(file);
     }
 
     /// See [`Sink::free_disk_bytes`].
     pub(crate) fn free_disk_bytes(&self) -> Option<u64> {
         self.out.free_disk_bytes()
-    }
-
-    /// Keeps the ballast from giving up space for `file`, in place of the last such file.
-    pub(crate) fn set_optional(&mut self, file: FileName) {
-        self.with_ledger(|ledger, _| ledger.set_optional(file));
     }
 
     /// Whether the host performs [`memory`](Self::memory) operations.
@@ -166,18 +167,15 @@ impl<'a> Disk<'a> {
         }
     }
 
-    /// Updates the ledger and the pending removals. Must be called for every completion. Returns `false`
-    /// if the completion is the ledger's alone.
+    /// Updates the pool and the pending removals. Must be called for every completion. Returns `false`
+    /// if the completion is the pool's alone.
     pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &DiskResult) -> bool {
-        if self.with_ledger(|ledger, out| ledger.on_disk(now, op, result, out)) == Some(true) {
+        if self.with_pool(|pool, out| pool.on_disk(now, op, result, out)) == Some(true) {
             return false;
         }
         if let Ok(DiskOk::Names(names)) = result {
-            let extra = self.with_ledger(|ledger, out| ledger.on_listed(names, out));
-            extra
-                .into_iter()
-                .flatten()
-                .for_each(|file| self.remove(file));
+            let has_late_writes = self.out.has_late_writes();
+            self.with_pool(|pool, _| pool.on_listed(names, has_late_writes));
         }
         let removing = &mut self.ops.removing;
         if let Some(at) = removing.iter().position(|(running, _)| *running == op) {
@@ -201,7 +199,7 @@ impl<'a> Disk<'a> {
 
     /// Retries the failed operations whose backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono) {
-        self.with_ledger(|ledger, _| ledger.on_deadline(now));
+        self.with_pool(|pool, _| pool.on_deadline(now));
         if self.ops.backoff.take_expired(now) {
             let left = std::mem::take(&mut self.ops.failed_removals);
             left.into_iter().for_each(|file| self.remove(file));

@@ -3,14 +3,16 @@
 
 use synod_port::files::{FileName, OpId};
 
+use crate::budget::segment_lengths;
 use crate::bugs::Bug;
-use crate::config::Config;
+use crate::config::{Config, SECTOR};
 use crate::contract;
 use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::identity::Identity;
-use crate::log::interface::{Log, LogEvent, LogNeeds, LogUsage, Remedy};
+use crate::log::interface::{Log, LogEvent, LogNeeds, Remedy};
+use crate::log::pool::{FileClass, Goal};
 use crate::log::promise::{DurablePromise, PromiseCopy, PromiseWriter, SyncedEnd};
 use crate::log::recovery::RecoveredFiles;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
@@ -72,7 +74,13 @@ impl FileLog {
         let old_files = std::mem::take(&mut found.promise_files);
         Self {
             writer,
-            promises: PromiseWriter::open(promise, old_files, disk, probe),
+            promises: PromiseWriter::open(
+                promise,
+                old_files,
+                &found.unreported_promises,
+                disk,
+                probe,
+            ),
             opening: Some(Opening::default()),
             old_end,
             confirmed_end: SyncedEnd::default(),
@@ -208,12 +216,27 @@ impl Log for FileLog {
         self.writer.needs()
     }
 
-    fn usage(&self, base: LogPosition, below: Slot) -> LogUsage {
-        self.writer.usage(base, below)
+    fn files_for(&self, window_bytes: u64) -> (Vec<Goal>, Vec<Goal>) {
+        let (free, used) = segment_lengths(window_bytes);
+        let goals = |segments: &[u64]| {
+            let segments = segments.iter().map(|length| FileClass::Log.goal(*length));
+            let pair = [FileClass::Promise.goal(SECTOR as u64); 2];
+            pair.into_iter().chain(segments).collect()
+        };
+        (goals(&free), goals(&used))
     }
 
-    fn copy_open_records(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
-        self.writer.copy_open_records(disk, probe);
+    fn window_in_use(&self) -> u64 {
+        self.writer.window_in_use()
+    }
+
+    fn gains_from_snapshot(&self, base: LogPosition, below: Slot, _: &Disk<'_>) -> bool {
+        let first = self.writer.log_start().unwrap_or_default().max(base);
+        self.writer.replay_start(below, &mut ()).segment > first.segment
+    }
+
+    fn copy_open_records(&mut self, _: Slot, disk: &mut Disk<'_>, probe: &mut impl Probe) -> bool {
+        self.writer.copy_open_records(disk, probe)
     }
 
     fn close_slots(&mut self, below: Slot) {

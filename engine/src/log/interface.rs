@@ -6,6 +6,7 @@ use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::file_log::FileLog;
+use crate::log::pool::Goal;
 use crate::log::ring::RingLog;
 use crate::log::scrub_target::ScrubTarget;
 use crate::log::snapshot_files::LogPosition;
@@ -49,26 +50,17 @@ pub(crate) enum Remedy {
     Snapshot,
 }
 
-/// The space that a compaction can free in a log, in bytes.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LogUsage {
-    /// The part that a new snapshot makes unnecessary, and the newest one does not.
-    pub freed_by_snapshot: u64,
-    /// The disk space for a copy of the open records, if the next snapshot would then free more.
-    pub copy_bytes: Option<u64>,
-}
-
 /// What a log needs to continue.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LogNeeds {
-    /// The [allowance](Disk::allowance) with which the log runs at full speed.
-    pub wanted_bytes: u64,
-    /// Set if the next record waits for this much [allowance](Disk::allowance).
-    pub blocked_bytes: Option<u64>,
-    /// The disk space that the log takes even when it is empty.
+    /// The length of the next file with which the log runs at full speed.
+    pub next_length: u64,
+    /// Set if the next record waits for space. It has the window that the record needs.
+    pub blocked_window: Option<u64>,
+    /// Whether the log will soon wait, unless a snapshot frees a part of it.
+    pub is_short: bool,
+    /// The disk space that the log takes beyond the files for its window, even when it is empty.
     pub fixed_bytes: u64,
-    /// The bytes that fit in that space, for a log that keeps its records there.
-    pub bytes_left: Option<u64>,
     /// Whether boots, errors or elections have left so much in the log that a compaction is due.
     pub has_garbage: bool,
     /// Whether a copy of the open records is not durable yet.
@@ -126,10 +118,15 @@ log_interface! {
 
     /// Returns what the log needs to continue.
     fn needs(self: &Self, disk: &Disk<'_>) -> LogNeeds;
-    /// Measures the log for a snapshot of the slots below `below`. Replay starts at `base` after the newest one.
-    fn usage(self: &Self, base: LogPosition, below: Slot) -> LogUsage;
-    /// Starts to copy the open records to the end of the log, ahead of the queued records.
-    fn copy_open_records(self: &mut Self, disk: &mut Disk<'_>, probe: &mut impl Probe);
+    /// Returns the files for a window of `window_bytes`: those that should stay free, and the others.
+    fn files_for(self: &Self, window_bytes: u64) -> (Vec<Goal>, Vec<Goal>);
+    /// Returns the window that a boot and a compaction need now, or `u64::MAX` while records are queued.
+    fn window_in_use(self: &Self) -> u64;
+    /// Whether a snapshot of the slots below `below` frees enough of the log, which now starts at `base` after the newest.
+    fn gains_from_snapshot(self: &Self, base: LogPosition, below: Slot, disk: &Disk<'_>) -> bool;
+    /// Starts to copy the open records to the end of the log, ahead of the queued records, if that lets a snapshot of
+    /// the slots below `below` free more. Returns whether it does so.
+    fn copy_open_records(self: &mut Self, below: Slot, disk: &mut Disk<'_>, probe: &mut impl Probe) -> bool;
     /// Notes that a snapshot of the slots below `below` is durable, so that no copy needs their records.
     fn close_slots(self: &mut Self, below: Slot);
     /// Notes that the snapshot for the [garbage](LogNeeds::has_garbage) has been requested.

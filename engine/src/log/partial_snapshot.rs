@@ -223,10 +223,10 @@ impl PartialSnapshot {
         let (file, is_new) = (numbered_name(PREFIX, *number), growing.sector == 0);
         let data = growing.sectors(&self.identity, *number);
         // A further block and a name may be needed.
-        if disk.potential_allowance() < Some((data.len() + 9 * SECTOR) as u64) {
+        let bytes = (data.len() + 9 * SECTOR) as u64;
+        if disk.pool().is_some_and(|it| it.spare_bytes() < bytes) {
             return self.remove(disk);
         }
-        disk.set_optional(file);
         let sectors =
             u32::try_from(data.len() / SECTOR).expect("a snapshot has less than 2^40 bytes");
         let written = [write(file, growing.sector, data), DiskOp::Sync(file)];

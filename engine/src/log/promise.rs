@@ -185,14 +185,17 @@ pub(crate) struct DurablePromise(pub Ballot);
 
 impl PromiseWriter {
     /// Starts to create this boot's pair from `copy`, with the next generation, to replace the
-    /// `old` files. [`on_disk`](Self::on_disk) reports when that is durable.
+    /// `old` files. [`on_disk`](Self::on_disk) reports when that is durable. Two of the `unreported` ones go first, so
+    /// a crash loop needs no further space.
     pub(crate) fn open<P: Probe>(
         copy: PromiseCopy,
-        old: Vec<FileName>,
+        mut old: Vec<FileName>,
+        unreported: &[FileName],
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Self {
-        let (litter, backoff) = (Vec::new(), Backoff::default());
+        let leftovers: Vec<_> = unreported.iter().copied().take(2).collect();
+        old.retain(|file| !leftovers.contains(file));
         let mut keeper = Self {
             copy,
             pair: pair(copy.generation),
@@ -203,8 +206,8 @@ impl PromiseWriter {
             has_news_of_peers: false,
             state: WriterState::Idle,
             old,
-            leftovers: litter,
-            backoff,
+            leftovers,
+            backoff: Backoff::default(),
         };
         keeper.renew(disk, probe);
         keeper
@@ -490,7 +493,10 @@ impl PromiseWriter {
         let mut ops: Vec<_> = self.leftovers.iter().copied().map(DiskOp::Remove).collect();
         for which in injected::redundant_copies_one_write(COPIES, probe) {
             let file = self.pair[*which as usize];
-            ops.extend([DiskOp::Create(file), self.write(*which), DiskOp::Sync(file)]);
+            // The pool may supply a longer file.
+            let length = SECTOR as u64;
+            ops.extend([DiskOp::Create(file), DiskOp::Truncate { file, length }]);
+            ops.extend([self.write(*which), DiskOp::Sync(file)]);
         }
         if probe.flip(Bug::PromisePairUnnamed, true, false) {
             ops.push(DiskOp::SyncDir);
@@ -590,7 +596,7 @@ mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &mut disk, &mut probe);
+        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &[], &mut disk, &mut probe);
         let now = Now::default();
         let mut kept = Vec::new();
         while !out.is_empty() {
@@ -616,7 +622,7 @@ mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &mut disk, &mut probe);
+        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &[], &mut disk, &mut probe);
         act(&mut keeper, &mut disk, &mut probe);
     }
 

@@ -25,7 +25,7 @@ use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::ring::{self, RecoveredRing};
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
 use crate::log::snapshot_file::{ScanError, SnapshotFile, SnapshotScan, is_full_read, read_bytes};
-use crate::log::{partial_snapshot, snapshot_files};
+use crate::log::{partial_snapshot, pool, snapshot_files};
 use crate::membership::MAX_NODES;
 use crate::probe::Probe;
 use crate::record::logged_commit_index;
@@ -56,6 +56,8 @@ pub(crate) struct RecoveredFiles {
     pub promise: PromiseCopy,
     /// All promise files.
     pub promise_files: Vec<FileName>,
+    /// Those of them that a crash has left before their promise was reported. They are safe to remove.
+    pub unreported_promises: Vec<FileName>,
     pub log: Replayed,
     /// Set if the log is a ring. `log` then has only the records, and whether the tail was torn.
     pub ring: Option<Box<RecoveredRing>>,
@@ -486,7 +488,7 @@ impl Recovery {
         let complete = match scan.push(bytes) {
             Ok(state) => {
                 *loaded = (self.loading == Some(number)).then_some(state);
-                if is_full_read(bytes.len()) {
+                if is_full_read(bytes.len()) && !scan.is_complete() {
                     let more = ReadTarget::Snapshot(number, scan.offset());
                     self.waiting.push_back(more.job());
                     self.scans.insert(number, scan);
@@ -535,6 +537,8 @@ impl Recovery {
             self.number = self.number.max(number + 1);
             self.rings.insert(number, RingFile::default());
             self.waiting.push_back(ReadTarget::RingLength(number).job());
+        } else if let Some(number) = number_in(file, pool::PREFIX) {
+            self.number = self.number.max(number + 1);
         } else if let Some(slot) = number_in(file, HALT_PREFIX) {
             self.halted_at = Some(Slot(slot));
         } else if let Some(peer) = number_in(file, REFUSED_PREFIX) {

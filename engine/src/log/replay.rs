@@ -85,7 +85,7 @@ pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupporte
     let segment = Segment {
         header: SegmentHeader::unknown(number),
         limit: NO_CUT,
-        sectors: decode_sectors(number, bytes, &mut ()),
+        sectors: decode_sectors(&SegmentHeader::unknown(number), bytes, &mut ()),
     };
     (1..segment.end()).find_map(|start| {
         let Sector::Valid(head, _) = segment.sector(start) else {
@@ -113,8 +113,8 @@ pub(crate) struct SegmentSummary {
     pub started_early: bool,
     /// The number of the segment's records.
     pub records: usize,
-    /// The length of the file in bytes, or 0 if the newest snapshot covered the segment at boot.
-    pub bytes: u64,
+    /// The number of sectors, from the start, that this boot has written.
+    pub written_sectors: u32,
 }
 
 impl SegmentSummary {
@@ -126,7 +126,7 @@ impl SegmentSummary {
             end: Slot(0),
             started_early: false,
             records: 0,
-            bytes: 0,
+            written_sectors: 0,
         }
     }
 
@@ -261,7 +261,7 @@ fn decode_bodies<'a, P: Probe>(
         opened.push(Segment {
             header,
             limit,
-            sectors: decode_sectors(header.number, bytes, probe),
+            sectors: decode_sectors(&header, bytes, probe),
         });
         limit = limit.min(header.cut);
     }
@@ -292,16 +292,21 @@ fn decode_header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Segmen
     Ok(header)
 }
 
-/// Decodes the sectors from index 1 to the last one that is not all zeros.
-fn decode_sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sector<'a>> {
+/// Decodes the sectors from index 1 to the last one that this segment may have written.
+fn decode_sectors<'a, P: Probe>(
+    header: &SegmentHeader,
+    bytes: &'a [u8],
+    probe: &mut P,
+) -> Vec<Sector<'a>> {
     let unused = bytes.rchunks(SECTOR).take_while(|sector| is_zero(sector));
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
     let mut sectors: Vec<_> = (1..)
         .zip(bytes[..used].as_chunks::<SECTOR>().0.iter().skip(1))
-        .map(|(index, bytes)| Sector::read(number, index, bytes))
+        .map(|(index, bytes)| Sector::read_reused(header.number, header.reused_from, index, bytes))
         .collect();
+    while sectors.pop_if(|it| *it == Sector::Zero).is_some() {}
     injected::corrupt_entry_forwarded(bytes, &mut sectors, probe);
-    injected::checksum_excludes_position(number, bytes, &mut sectors, probe);
+    injected::checksum_excludes_position(header.number, bytes, &mut sectors, probe);
     sectors
 }
 
@@ -385,7 +390,7 @@ impl Replayer {
             end: Slot(0),
             started_early: segment.header.cuts(),
             records: 0,
-            bytes: u64::from(segment.header.sectors) * SECTOR as u64,
+            written_sectors: 0,
         });
         let mut at = segment.align(1);
         while at < segment.end() && self.next <= segment.limit {

@@ -107,7 +107,8 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, DiskTag, NodeId, Slot};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
-use crate::log::interface::{Log, LogEvent, LogNeeds, LogUsage, Remedy};
+use crate::log::interface::{Log, LogEvent, LogNeeds, Remedy};
+use crate::log::pool::{FileClass, Goal};
 use crate::log::promise::PromiseCopy;
 use crate::log::scrub_target::ScrubTarget;
 use crate::log::snapshot_files::LogPosition;
@@ -232,19 +233,33 @@ impl Log for RingLog {
         self.writer.needs(disk)
     }
 
-    fn usage(&self, base: LogPosition, below: Slot) -> LogUsage {
-        self.writer.usage(base.group, below)
+    fn files_for(&self, window_bytes: u64) -> (Vec<Goal>, Vec<Goal>) {
+        let ring = FileClass::Log.goal(RingWriter::length_for(window_bytes));
+        (vec![ring], vec![ring])
     }
 
-    fn copy_open_records(&mut self, disk: &mut Disk<'_>, probe: &mut impl Probe) {
-        self.writer.copy_open_records(disk, probe);
+    fn window_in_use(&self) -> u64 {
+        self.writer.window_in_use()
     }
 
-    /// A ring has no garbage of its own: it is compacted as it fills.
+    fn gains_from_snapshot(&self, base: LogPosition, below: Slot, disk: &Disk<'_>) -> bool {
+        self.writer.gains_from_snapshot(base.group, below, disk)
+    }
+
+    fn copy_open_records(
+        &mut self,
+        below: Slot,
+        disk: &mut Disk<'_>,
+        probe: &mut impl Probe,
+    ) -> bool {
+        self.writer.copy_open_records(below, disk, probe)
+    }
+
     fn close_slots(&mut self, below: Slot) {
         self.writer.open.commit(below);
     }
 
+    /// A ring has no garbage of its own: it is compacted as it fills.
     fn forget_garbage(&mut self) {}
 
     fn replay_start(&self, below: Slot, _: &mut impl Probe) -> LogPosition {

@@ -48,6 +48,8 @@ struct ScrubCursor {
     groups: u64,
     /// The index of the next sector in its group.
     index: u16,
+    /// See [`SegmentHeader::reused_from`](crate::log::segment::SegmentHeader).
+    reused_from: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -174,8 +176,13 @@ impl ScrubCursor {
         };
         for bytes in bytes.chunks(SECTOR) {
             let group = groups.start + self.groups;
-            let is_valid = match Sector::read(place, self.sector, bytes) {
-                _ if self.sector == 0 => number_of(bytes) == Some(number),
+            let is_valid = match Sector::read_reused(place, self.reused_from, self.sector, bytes) {
+                _ if self.sector == 0 => {
+                    self.reused_from = u64_at(bytes, 88);
+                    number_of(bytes) == Some(number)
+                }
+                // The rest of a snapshot's file is padding.
+                _ if place != number && group >= groups.end => return ScrubStatus::Intact,
                 // Padding is valid only between groups.
                 Sector::Zero => self.index == 0,
                 // The group was written after the round began, or is void.

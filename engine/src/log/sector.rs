@@ -53,6 +53,19 @@ impl<'a> Sector<'a> {
         Self::unverified(bytes)
     }
 
+    /// Like [`read`](Self::read), in a file that held the segment `reused_from` before, unless that is 0. A sector of
+    /// that segment was never written by this one.
+    pub(crate) fn read_reused(segment: u64, reused_from: u64, index: u32, bytes: &'a [u8]) -> Self {
+        match Self::read(segment, index, bytes) {
+            Self::Invalid
+                if reused_from > 0 && Self::read(reused_from, index, bytes) != Self::Invalid =>
+            {
+                Self::Zero
+            }
+            sector => sector,
+        }
+    }
+
     /// Decodes a sector without verifying its checksum.
     pub(crate) fn unverified(bytes: &'a [u8]) -> Self {
         let head = SectorHeader {
@@ -88,12 +101,17 @@ pub(crate) fn write_checksum(sector: &mut [u8]) {
 
 /// The magic number of a segment header.
 pub(crate) const SEGMENT_MAGIC: &[u8; 4] = b"SLG4";
-/// The magic numbers of earlier segment formats that are still read. `SLG2` has no block alignment.
-pub(crate) const OLDER_SEGMENT_MAGICS: [&[u8; 4]; 2] = [b"SLG2", b"SLG3"];
+/// The magic number of a segment whose file still has sectors of an earlier segment.
+pub(crate) const REUSED_SEGMENT_MAGIC: &[u8; 4] = b"SLG5";
+/// The magic numbers of all segment formats that are read. `SLG2` has no block alignment.
+pub(crate) const SEGMENT_MAGICS: [&[u8; 4]; 4] =
+    [b"SLG2", b"SLG3", SEGMENT_MAGIC, REUSED_SEGMENT_MAGIC];
 /// The magic number of a promise copy.
 pub(crate) const PROMISE_MAGIC: &[u8; 4] = b"SPR2";
 /// The magic number of a snapshot.
 pub(crate) const SNAPSHOT_MAGIC: &[u8; 4] = b"SSN1";
+/// The magic number of a snapshot whose file may continue after the state.
+pub(crate) const PADDED_SNAPSHOT_MAGIC: &[u8; 4] = b"SSN2";
 /// The magic number of a partly received snapshot.
 pub(crate) const PARTIAL_SNAPSHOT_MAGIC: &[u8; 4] = b"SPT1";
 /// The magic number of a ring's header.
@@ -104,13 +122,13 @@ pub(crate) const RING_MAGIC: &[u8; 4] = b"SRG1";
 /// The header of another kind of file is corruption instead: a misdirected write put it there.
 pub(crate) fn has_unknown_magic(header: &[u8]) -> bool {
     let known = [
-        SEGMENT_MAGIC,
         PROMISE_MAGIC,
         SNAPSHOT_MAGIC,
+        PADDED_SNAPSHOT_MAGIC,
         PARTIAL_SNAPSHOT_MAGIC,
         RING_MAGIC,
     ];
-    let mut known = known.iter().chain(&OLDER_SEGMENT_MAGICS);
+    let mut known = known.iter().chain(&SEGMENT_MAGICS);
     !known.any(|magic| header[4..8] == **magic)
 }
 

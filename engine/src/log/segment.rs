@@ -1,17 +1,21 @@
 //! Log segments: their file names, their header, and the disk operations that prepare one.
 
-use std::sync::Arc;
-
 use synod_port::files::{Bytes, DiskOp, FileName};
 
 use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
 use crate::log::identity::Identity;
-use crate::log::sector::{self, OLDER_SEGMENT_MAGICS, SEGMENT_MAGIC, u16_at, u64_at};
+use crate::log::sector::{
+    self, REUSED_SEGMENT_MAGIC, SEGMENT_MAGIC, SEGMENT_MAGICS, u16_at, u64_at,
+};
 use crate::probe::Probe;
 
 /// The value of [`SegmentHeader::cut`] in a segment that voids no group.
 pub(crate) const NO_CUT: u64 = u64::MAX;
+
+/// The most zeros in one write.
+/// Fixed: it only bounds the size of a buffer.
+const ZEROING_BYTES: u64 = 4 << 20;
 
 /// The first sector of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,6 +39,8 @@ pub(crate) struct SegmentHeader {
     /// For a segment written during a repair, the first file number of that boot; otherwise 0. The
     /// segment is valid only once a snapshot with this number or a higher one exists.
     pub provisional_since: u64,
+    /// The segment whose sectors remain in the file until they are overwritten, or 0.
+    pub reused_from: u64,
 }
 
 /// The alignment of groups: the number of sectors in a disk block. A power loss during a write may
@@ -53,6 +59,11 @@ impl GroupAlignment {
     /// Rounds `sector` up to the next sector at which a group may start.
     pub(crate) const fn align(self, sector: u32) -> u32 {
         sector.next_multiple_of(self.0)
+    }
+
+    /// Fills the last block of `sectors` with zeros, which replace the old content of the file.
+    pub(crate) fn pad(self, sectors: &mut Vec<u8>) {
+        sectors.resize(sectors.len().next_multiple_of(self.0 as usize * SECTOR), 0);
     }
 
     /// Returns the sector at which a segment's first group starts, in the block after the header.
@@ -75,6 +86,7 @@ impl SegmentHeader {
             alignment: GroupAlignment::SECTORS,
             previous: 0,
             provisional_since: 0,
+            reused_from: 0,
         }
     }
 
@@ -87,7 +99,10 @@ impl SegmentHeader {
         let start = out.len();
         out.resize(start + SECTOR, 0);
         let sector = &mut out[start..];
-        sector[4..8].copy_from_slice(SEGMENT_MAGIC);
+        sector[4..8].copy_from_slice(match self.reused_from {
+            0 => SEGMENT_MAGIC,
+            _ => REUSED_SEGMENT_MAGIC,
+        });
         self.identity.put(sector);
         sector[16..24].copy_from_slice(&self.number.to_le_bytes());
         sector[24..32].copy_from_slice(&self.first.to_le_bytes());
@@ -100,6 +115,7 @@ impl SegmentHeader {
             .expect("a u32 has at most 32 trailing zeros");
         sector[72..80].copy_from_slice(&self.previous.to_le_bytes());
         sector[80..88].copy_from_slice(&self.provisional_since.to_le_bytes());
+        sector[88..96].copy_from_slice(&self.reused_from.to_le_bytes());
         sector::write_checksum(sector);
     }
 
@@ -115,8 +131,7 @@ impl SegmentHeader {
         if !sector::has_valid_checksum(sector) {
             return None;
         }
-        let mut known = [SEGMENT_MAGIC].into_iter().chain(OLDER_SEGMENT_MAGICS);
-        if !known.any(|magic| &sector[4..8] == magic) {
+        if !SEGMENT_MAGICS.iter().any(|magic| sector[4..8] == **magic) {
             return sector::has_unknown_magic(sector).then_some(Err(UnknownFormat));
         }
         Some(Ok(Self {
@@ -129,6 +144,7 @@ impl SegmentHeader {
             alignment: GroupAlignment(1 << (sector[52] & 3)),
             previous: u64_at(sector, 72),
             provisional_since: u64_at(sector, 80),
+            reused_from: u64_at(sector, 88),
         }))
     }
 }
@@ -187,18 +203,19 @@ pub(crate) fn number_in(file: FileName, prefix: &str) -> Option<u64> {
     (number < NUMBER_END).then_some(number)
 }
 
-/// Returns the operations that prepare a segment. The segment is usable once all of them have
-/// completed, in order. A non-empty `payload` becomes its first group.
+/// Returns the operations that turn the file `tmp-N` into a segment, which is usable once all of them have
+/// completed, in order. A non-empty `payload` becomes its first group. The sectors from `dirty_from` on are zeroed.
 pub(crate) fn preparation_ops<P: Probe>(
     header: &SegmentHeader,
     payload: &[u8],
+    dirty_from: u32,
     probe: &mut P,
 ) -> Vec<DiskOp> {
     let first = header.alignment.first_group_sector();
     let mut data = Vec::new();
     header.put(&mut data);
+    header.alignment.pad(&mut data);
     if !payload.is_empty() {
-        data.resize(first as usize * SECTOR, 0);
         sector::put_group(
             &mut data,
             header.number,
@@ -207,23 +224,24 @@ pub(crate) fn preparation_ops<P: Probe>(
             header.synced,
             payload,
         );
+        header.alignment.pad(&mut data);
     }
-    let (tmp, log) = (tmp_name(header.number), log_name(header.number));
-    let data: Bytes = Arc::from(data);
-    let mut ops = vec![
-        DiskOp::Create(tmp),
-        DiskOp::Truncate {
-            file: tmp,
-            length: u64::from(header.sectors) * SECTOR as u64,
+    let (file, log) = (tmp_name(header.number), log_name(header.number));
+    let length = u64::from(header.sectors) * SECTOR as u64;
+    let dirty = (u64::from(dirty_from) * SECTOR as u64).max(data.len() as u64)..length;
+    let zeros = |offset: u64| std::iter::repeat_n(0, (length - offset).min(ZEROING_BYTES) as usize);
+    let zeroing = dirty.step_by(ZEROING_BYTES as usize);
+    let writes =
+        std::iter::once((0, Bytes::from(data))).chain(zeroing.map(|at| (at, zeros(at).collect())));
+    let mut ops = vec![DiskOp::Truncate { file, length }];
+    ops.extend(writes.map(|(offset, data)| DiskOp::Write { file, offset, data }));
+    ops.extend([
+        DiskOp::Sync(file),
+        DiskOp::Rename {
+            from: file,
+            to: log,
         },
-        DiskOp::Write {
-            file: tmp,
-            offset: 0,
-            data,
-        },
-        DiskOp::Sync(tmp),
-        DiskOp::Rename { from: tmp, to: log },
-    ];
+    ]);
     if probe.flip(Bug::NoDirectoryFsync, true, false) {
         ops.push(DiskOp::SyncDir);
     }
@@ -244,6 +262,7 @@ mod tests {
         alignment: GroupAlignment(8),
         previous: 2,
         provisional_since: 1,
+        reused_from: 1,
     };
 
     #[test]

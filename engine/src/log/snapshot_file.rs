@@ -7,6 +7,7 @@ use synod_port::files::{DiskOp, FileName};
 
 use crate::config::SECTOR;
 use crate::ids::Slot;
+use crate::log::FileFormat;
 use crate::log::identity::Identity;
 use crate::log::sector::{self, PAYLOAD_BYTES, Sector, u64_at};
 use crate::log::segment::numbered_name;
@@ -50,9 +51,12 @@ impl SnapshotFile {
     }
 
     /// Encodes the file's header sector.
-    pub(crate) fn header(&self, identity: &Identity) -> Vec<u8> {
+    pub(crate) fn header(&self, identity: &Identity, format: FileFormat) -> Vec<u8> {
         let mut out = vec![0; SECTOR];
-        out[4..8].copy_from_slice(sector::SNAPSHOT_MAGIC);
+        out[4..8].copy_from_slice(match format {
+            FileFormat::Version4 => sector::SNAPSHOT_MAGIC,
+            FileFormat::Version5 => sector::PADDED_SNAPSHOT_MAGIC,
+        });
         let numbers = [
             self.id.length,
             self.number,
@@ -172,12 +176,20 @@ impl SnapshotScan {
             self.header = Some(decode_header(header)?);
             (self.sector, sectors) = (1, rest);
         }
+        let end = self.header.map_or(0, |it| it.1.file_bytes());
+        sectors = &sectors[..(end - self.offset()).min(sectors.len() as u64) as usize];
         let bytes = payload(self.number, self.sector, sectors).ok_or(ScanError::Corrupt)?;
         let at = self.length;
         self.sector += u32::try_from(sectors.len() / SECTOR).expect("a read is less than 4 GiB");
         self.length += bytes.len() as u64;
         self.sum = extend_checksum(self.sum, &bytes);
         Ok(StateBytes { at, bytes })
+    }
+
+    /// Whether the scan has reached the end of the state.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.header
+            .is_some_and(|it| self.offset() == it.1.file_bytes())
     }
 
     /// Ends the file. Returns `None` if its length or number differs from the header's.
@@ -195,7 +207,10 @@ fn decode_header(header: &[u8]) -> Result<(Identity, SnapshotFile), ScanError> {
     if sector::has_unknown_magic(header) {
         return Err(ScanError::UnknownFormat);
     }
-    if &header[4..8] != sector::SNAPSHOT_MAGIC {
+    if ![sector::SNAPSHOT_MAGIC, sector::PADDED_SNAPSHOT_MAGIC]
+        .iter()
+        .any(|it| header[4..8] == **it)
+    {
         return Err(ScanError::Corrupt);
     }
     let file = SnapshotFile {
@@ -229,7 +244,7 @@ mod tests {
             },
             id: Snapshot::new(Slot(99), state.clone()).id(),
         };
-        let mut bytes = file.header(&Identity::EXAMPLE);
+        let mut bytes = file.header(&Identity::EXAMPLE, FileFormat::Version4);
         for (group, piece) in (0..).zip(state.chunks(GROUP_BYTES)) {
             put_group(7, group, piece, &mut bytes);
         }

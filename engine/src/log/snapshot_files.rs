@@ -9,15 +9,15 @@ use std::sync::Arc;
 use synod_assert::{Limit, limit};
 use synod_port::files::{DiskOp, FileName, OpId};
 
-use crate::budget::Formula;
+use crate::budget::snapshot_length;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::Slot;
+use crate::log::FileFormat;
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
-use crate::log::ledger::Ledger;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::segment::{number_in, numbered_name};
 use crate::log::snapshot_file::{GROUP_BYTES, SnapshotFile, first_sector, put_group};
@@ -87,8 +87,6 @@ pub(crate) struct SnapshotFiles {
     salvaged: Option<RetainedSnapshot>,
     pending: Option<PendingSnapshot>,
     backoff: Backoff,
-    /// A longer snapshot waits for a larger room, because the node could never replace it.
-    pub max_length: u64,
 }
 
 /// A durable snapshot.
@@ -117,10 +115,8 @@ struct PendingSnapshot {
     /// The number of groups that the current attempt has started to write. With the first, it takes
     /// a file number.
     groups: u32,
-    /// The length of the file with those groups.
-    bytes: u64,
     step: WriteStep,
-    /// The expected length of the state. An attempt waits until the disk can hold that much.
+    /// The expected length of the state. An attempt waits for a file that holds that much.
     length: u64,
 }
 
@@ -141,7 +137,6 @@ impl PendingSnapshot {
         Self {
             below,
             groups: 0,
-            bytes: 0,
             step,
             length,
         }
@@ -178,7 +173,6 @@ impl SnapshotFiles {
             salvaged: None,
             pending: None,
             backoff: Backoff::default(),
-            max_length: u64::MAX,
         }
     }
 
@@ -198,9 +192,7 @@ impl SnapshotFiles {
     /// Returns the offset in the state from which the next group is needed, if one is needed now.
     pub(crate) fn wanted_offset(&self, disk: &Disk<'_>) -> Option<u64> {
         let work = self.pending.as_ref().filter(|_| !self.lacks_space(disk))?;
-        let fits = work.groups > 0 || work.length <= self.max_length;
-        (fits && matches!(work.step, WriteStep::Waiting))
-            .then(|| u64::from(work.groups) * GROUP_BYTES as u64)
+        matches!(work.step, WriteStep::Waiting).then(|| u64::from(work.groups) * GROUP_BYTES as u64)
     }
 
     /// Writes the group at the [wanted offset](Self::wanted_offset). Every group is full, except
@@ -215,33 +207,36 @@ impl SnapshotFiles {
             return;
         };
         let group = work.groups;
-        if disk
-            .ledger()
-            .is_some_and(|it| Self::space_for(state.len() as u64, disk) > it.unused_of_limit())
-        {
-            // The state is larger than expected.
-            let length = work
-                .length
-                .max(u64::from(group) * GROUP_BYTES as u64 + state.len() as u64);
-            let below = work.below;
-            return self.begin(below, length, disk, &mut ());
-        }
-        work.groups += 1;
-        self.number += u64::from(group == 0);
-        let number = self.number - 1;
+        let end = u64::from(group) * GROUP_BYTES as u64 + state.len() as u64;
+        let number = self.number - u64::from(group > 0);
         let new = numbered_name(TEMPORARY_PREFIX, number);
+        let fits = disk.pool().is_none_or(|pool| match pool.file(new) {
+            Some(file) => snapshot_length(end) <= file.length,
+            None => pool.offers_snapshot(snapshot_length(end)),
+        });
+        if !fits {
+            // The state is larger than expected.
+            let (below, rest) = (work.below, last.map_or(end / 2, |_| 0));
+            return self.begin(below, end + rest, disk, &mut ());
+        }
+        (work.groups, self.number) = (group + 1, number + 1);
         let complete = last.map(|(id, base)| SnapshotFile { number, base, id });
-        let mut header = complete.map(|file| file.header(&self.identity));
+        let mut header = complete.map(|file| file.header(&self.identity, disk.format()));
         // A snapshot of one group takes a single write.
         let (sector, mut data) = match header.take_if(|_| group == 0) {
             Some(header) => (0, header),
             None => (first_sector(group), Vec::new()),
         };
         put_group(number, group, state, &mut data);
-        work.bytes = u64::from(sector) * SECTOR as u64 + data.len() as u64;
-        let mut ops = Vec::from_iter((group == 0).then_some(DiskOp::Create(new)));
+        let length = snapshot_length(work.length.max(end));
+        let mut ops = Vec::from_iter((group == 0).then(|| disk.order(new, length)));
         ops.push(write(new, sector, data));
         ops.extend(header.map(|header| write(new, 0, header)));
+        if let Some(length) = complete.map(|it| it.file_bytes())
+            && disk.format() == FileFormat::Version4
+        {
+            ops.push(DiskOp::Truncate { file: new, length });
+        }
         if complete.is_none() && work.groups.is_multiple_of(GROUPS_PER_FSYNC) {
             ops.push(DiskOp::Sync(new));
         }
@@ -404,21 +399,15 @@ impl SnapshotFiles {
         self.retained.first().map(|kept| kept.file.base)
     }
 
-    /// Returns the size of the newest snapshot's file in bytes, and where replay starts after it.
-    /// Both are zero if there is no snapshot.
-    pub(crate) fn newest(&self) -> (u64, LogPosition) {
+    /// Returns where replay starts after the newest snapshot.
+    pub(crate) fn newest(&self) -> LogPosition {
         let newest = self.retained.last();
-        newest.map_or_else(Default::default, |kept| {
-            (kept.file.file_bytes(), kept.file.base)
-        })
+        newest.map_or_else(LogPosition::default, |kept| kept.file.base)
     }
 
-    /// Returns the size of all retained files in bytes.
-    pub(crate) fn retained_bytes(&self) -> u64 {
-        self.retained
-            .iter()
-            .map(|kept| kept.file.file_bytes())
-            .sum()
+    /// Returns the retained files, oldest first.
+    pub(crate) fn retained(&self) -> impl DoubleEndedIterator<Item = FileName> {
+        self.retained.iter().map(|kept| kept.file.name())
     }
 
     /// Whether `other` is a snapshot that is older than an intact one.
@@ -427,40 +416,21 @@ impl SnapshotFiles {
         numbers.is_some_and(|(other, newest)| other < newest.file.number)
     }
 
-    /// Returns the snapshot that is the newest.
-    pub(crate) fn newest_id(&self) -> Option<SnapshotId> {
-        self.retained.last().map(|kept| kept.file.id)
-    }
-
     /// Returns the first slot that is not in the snapshot in progress.
     pub(crate) fn pending_below(&self) -> Option<Slot> {
         self.pending.as_ref().map(|work| work.below)
     }
 
-    /// Returns the bytes that the current attempt has written.
-    pub(crate) fn pending_bytes(&self) -> u64 {
-        self.pending.as_ref().map_or(0, |work| work.bytes)
-    }
-
-    /// Returns the free space that a state of `length` bytes needs. It leaves enough for a new promise pair.
-    pub(crate) fn space_for(length: u64, disk: &Disk<'_>) -> u64 {
-        let file = |formula: Formula| {
-            formula.file_bytes(Formula::in_sectors(length) + 2 * SECTOR as u64)
-                + 2 * formula.file_bytes(1)
-        };
-        disk.ledger().map_or(0, |ledger| file(ledger.formula))
-    }
-
-    /// Whether a snapshot waits for disk space that only a removal can provide.
-    pub(crate) fn lacks_space(&self, disk: &Disk<'_>) -> bool {
+    /// Returns the expected length of the state, if a snapshot has yet to get a file.
+    pub(crate) fn waiting_length(&self) -> Option<u64> {
         let work = self.pending.as_ref().filter(|work| work.groups == 0);
-        work.is_some_and(|work| !self.has_space_for(work.length, disk))
+        work.map(|work| work.length)
     }
 
-    /// Whether a state of `length` bytes can be saved, perhaps once the ballast has grown.
-    pub(crate) fn has_space_for(&self, length: u64, disk: &Disk<'_>) -> bool {
-        Self::space_for(length, disk) <= disk.potential_free_bytes()
-            && (length <= self.max_length || !disk.ledger().is_some_and(Ledger::is_exhausted))
+    /// Whether a snapshot waits for a file that the pool does not have.
+    pub(crate) fn lacks_space(&self, disk: &Disk<'_>) -> bool {
+        let needs = self.waiting_length().map(snapshot_length).zip(disk.pool());
+        needs.is_some_and(|(length, pool)| !pool.offers_snapshot(length))
     }
 
     /// Removes all snapshots but the newest and those that a peer fetches, and returns where replay starts after

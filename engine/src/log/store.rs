@@ -10,11 +10,12 @@ use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 use self::open::OpenStore;
 use self::repair::Repair;
 use crate::boots::{Boot, BootHistory, BootId, Progress};
-use crate::budget::Rooms;
+use crate::budget::{Capacity, SpaceOffer};
 use crate::config::Config;
 use crate::contract;
 use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
+use crate::log::FileFormat;
 use crate::log::backoff::{Backoff, MAX_DELAY};
 use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
@@ -22,7 +23,6 @@ use crate::log::file_log::FileLog;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
 use crate::log::interface::{AnyLog, Log};
-use crate::log::ledger::Goals;
 use crate::log::medium::LogMedium;
 use crate::log::partial_snapshot::{self, PartialSnapshot};
 use crate::log::promise::{CopyId, PromiseCopy, SyncedEnd, copy_name};
@@ -99,10 +99,8 @@ enum Phase {
 /// The store's account of its [disk budget](crate::budget).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct SpaceReport {
-    pub rooms: Rooms,
-    /// Whether the store is taking the space for a larger room.
-    pub is_growing: bool,
-    /// Whether a larger room is needed, and the disk has no more.
+    pub offer: SpaceOffer,
+    /// Whether the disk has too little space for the required capacity.
     pub is_final: bool,
     /// Whether the log waits for a compaction.
     pub is_waiting: bool,
@@ -110,7 +108,7 @@ pub(crate) struct SpaceReport {
     pub is_stuck: bool,
 }
 
-/// The part of the replica's state that decides how much room to secure, and which files can be removed.
+/// The part of the replica's state that decides which capacity to hold, and which files can be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Compaction {
     /// The first slot that is not applied.
@@ -121,10 +119,11 @@ pub(crate) struct Compaction {
     pub is_possible: bool,
     /// The length of a snapshot of the applied state.
     pub state_bytes: u64,
-    /// The room that the store must secure, even beyond a configured budget.
-    pub required_room: u64,
-    /// The room that the store should secure, as far as it has offered that room.
-    pub wanted_room: u64,
+    /// The capacity that the store must hold, even beyond a configured budget.
+    pub required: Capacity,
+    /// The capacity that the store should hold, if its disk and its budget allow that.
+    pub wanted: Capacity,
+    pub format: FileFormat,
     /// The number of nodes that may share the disk.
     pub members: u64,
 }
@@ -323,7 +322,6 @@ impl Store {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
-        self.on_change();
         if !disk.on_disk(now.mono, op, &result) {
             return None;
         }
@@ -405,7 +403,7 @@ impl Store {
                         open.log.trim(base, disk);
                     }
                     // The cuts in later segments stay necessary until the new segment is durable.
-                    let first = open.snapshots.newest().1.segment;
+                    let first = open.snapshots.newest().segment;
                     let is_unused = |file: &mut FileName| {
                         number_in(*file, "log-").is_none_or(|segment| segment < first)
                     };
@@ -445,27 +443,13 @@ impl Store {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        if open.space.polled == Some(compaction) && now < open.space.measure_at {
-            return None;
-        }
-        let event = (open.finish_repair())
+        (open.finish_repair())
+            .or_else(|| open.log.poll(disk, probe)?.for_node())
             .or_else(|| open.manage_space(now, compaction, disk, probe))
-            .or_else(|| open.log.poll(disk, probe)?.for_node());
-        open.space.polled = event.is_none().then_some(compaction);
-        event
-    }
-
-    /// Makes the next [`poll`](Self::poll) look at the store again.
-    #[inline]
-    const fn on_change(&mut self) {
-        if let Phase::Ready(open) = &mut self.phase {
-            open.space.polled = None;
-        }
     }
 
     /// Runs the retries and scrub reads that are due.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
-        self.on_change();
         disk.on_deadline(now.mono);
         match &mut self.phase {
             Phase::Reading(recovery) => recovery.on_deadline(now, disk),
@@ -533,7 +517,6 @@ impl Store {
     ) {
         if let Phase::Ready(open) = &mut self.phase {
             open.log.append(records, disk, probe);
-            open.space.polled = None;
         }
     }
 
@@ -656,11 +639,6 @@ impl Store {
             lease: copy.lease.max(self.lease),
             ..copy
         };
-        // The size of the state is not known yet, so the first segment is as small as possible.
-        disk.set_goals(Goals {
-            reserved_bytes: u64::MAX,
-            ..Goals::default()
-        });
         let log = match found.ring.take() {
             Some(mut ring) => {
                 ring.state.offer_salt(self.salt);
@@ -681,16 +659,16 @@ impl Store {
         let reread = found.reread;
         self.phase = Phase::Opening {
             open: OpenStore {
-                log,
                 is_log_open: false,
                 snapshots,
                 snapshot_reader: SnapshotReader::new(config.message_bytes),
                 partial_snapshot: PartialSnapshot::new(identity, found.number),
                 scrubber: Scrubber::new(config.scrub_interval, config.scrub_bytes),
-                space: space::Space::default(),
+                space: space::Space::new(log.window_in_use()),
                 unreported_corrupt: Vec::new(),
                 corrupt_files: found.corrupt_files,
                 repair: lost.map(|_| Repair::Provisional { reread }),
+                log,
             },
             recovered: Recovered {
                 incarnation,

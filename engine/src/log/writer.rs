@@ -13,6 +13,7 @@ use std::sync::Arc;
 use synod_assert::{Limit, limit};
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
+use self::compaction::CopyLimits;
 use self::prepare::{Replacement, SegmentPreparation};
 use crate::bugs::Bug;
 use crate::codec::record;
@@ -22,6 +23,7 @@ use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress};
 use crate::log::identity::Identity;
 use crate::log::open_records::OpenRecords;
+use crate::log::pool::OldContent;
 use crate::log::promise::SyncedEnd;
 use crate::log::replay::SegmentSummary;
 use crate::log::sector::{self, MAX_GROUP_SECTORS};
@@ -61,8 +63,7 @@ pub(crate) struct WriterStart {
 #[derive(Clone, Debug)]
 pub(crate) struct LogWriter {
     identity: Identity,
-    /// The configured segment length in sectors. A segment is longer if a record needs it, and shorter if the
-    /// disk budget requires.
+    /// The configured segment length in sectors. A segment has the length of the free file that is closest to it.
     sectors: u32,
     alignment: GroupAlignment,
     /// The number of the next segment.
@@ -98,8 +99,16 @@ pub(crate) struct LogWriter {
     copies_from: Option<u64>,
     /// The disk space that the groups of this boot have taken, in bytes.
     logged_bytes: u64,
-    /// Set while the next group or segment waits for this much [allowance](Disk::allowance).
-    blocked_bytes: Option<u64>,
+    /// The payload of the last group, which a boot may have to copy.
+    last_group_bytes: u64,
+    /// The longest record that has found no space in the active segment.
+    overflow_bytes: u64,
+    /// The value of `logged_bytes` and the pool's longest file at the last copy. Another copy would gain nothing.
+    last_copy: Option<(u64, u64)>,
+    /// Whether the next group or segment waits for free files.
+    is_blocked: bool,
+    /// Whether the pool has had no file for the spare segment.
+    lacks_file: bool,
     queue: VecDeque<Record>,
     /// The last record that was taken from the queue.
     last_dequeued: Lsn,
@@ -179,7 +188,6 @@ impl LogWriter {
             active: None,
             spare: None,
             preparing: None,
-            replacement: Some(rescue),
             backoff: Backoff::default(),
             segments: start.segments,
             first_unreported_group: u64::MAX,
@@ -189,15 +197,20 @@ impl LogWriter {
             open: OpenRecords::default(),
             copies_from: None,
             logged_bytes: 0,
-            blocked_bytes: None,
+            last_group_bytes: rescue.payload.len() as u64,
+            overflow_bytes: 0,
+            last_copy: None,
+            is_blocked: false,
+            lacks_file: false,
             queue: VecDeque::new(),
             last_dequeued: Lsn(0),
             in_flight: None,
             payload: Vec::new(),
             buffer: Vec::new(),
+            replacement: Some(rescue),
         };
         writer.find_open_records(records);
-        writer.prepare_segment(disk, probe);
+        writer.prepare_replacement(disk, probe);
         writer
     }
 
@@ -250,20 +263,21 @@ impl LogWriter {
             .segments
             .partition_point(|extent| extent.start.segment < segment);
         for extent in self.segments.drain(..obsolete) {
-            disk.remove(log_name(extent.start.segment));
+            let (number, sectors) = (extent.start.segment, extent.written_sectors);
+            disk.remove_with(log_name(number), OldContent::Segment { number, sectors });
         }
         self.superseded_bytes = 0;
     }
 
-    /// Records that `segment`, which has `sectors`, holds the groups from the next one on.
-    fn push_segment(&mut self, segment: u64, sectors: u32) {
+    /// Records that `segment` holds the groups from the next one on.
+    fn push_segment(&mut self, segment: u64) {
         let group = self.group;
         self.segments.push(SegmentSummary {
             start: LogPosition { segment, group },
             end: Slot(0),
             started_early: false,
             records: 0,
-            bytes: u64::from(sectors) * SECTOR as u64,
+            written_sectors: 0,
         });
     }
 
@@ -272,7 +286,8 @@ impl LogWriter {
         // The previous segment's first group may have just been synced, and not be reported yet.
         self.has_unreported_segment |= self.synced >= self.first_unreported_group;
         self.active = Some(place);
-        self.push_segment(place.segment, place.end);
+        self.push_segment(place.segment);
+        self.overflow_bytes = 0;
         self.first_unreported_group = self.group;
     }
 
@@ -281,7 +296,7 @@ impl LogWriter {
         if self.in_flight.is_some() || self.replacement.is_some() {
             return;
         }
-        self.blocked_bytes = None;
+        self.is_blocked = false;
         if self.copies_from.is_some() {
             return self.start_copy(disk, probe);
         }
@@ -297,12 +312,9 @@ impl LogWriter {
             }
             return;
         }
-        // A write into a hole takes space too. A segment's first group was allowed with the segment.
-        let is_first = self
-            .active
-            .is_some_and(|it| it.sector == self.alignment.first_group_sector());
-        if disk.allowance().is_none() && !is_first && self.spare.is_none() {
-            return self.blocked_bytes = Some(0);
+        let limits = CopyLimits::of(disk);
+        if !(self.queue.front()).is_some_and(|next| self.may_add(next, 0, limits)) {
+            return self.is_blocked = true;
         }
         let Some(place) = self.next_position(disk, probe) else {
             return;
@@ -315,7 +327,7 @@ impl LogWriter {
             self.group,
             self.synced
         );
-        let count = self.fill_payload(place);
+        let count = self.fill_payload(place, limits);
         self.last_dequeued.0 += count;
         let mut data = self.encode_group(place);
         let withheld = injected::batch_acked_after_first_record(&mut data, place, probe);
@@ -335,10 +347,7 @@ impl LogWriter {
             withheld,
         });
         self.group += 1;
-        if self
-            .active
-            .is_some_and(|active| active.sector > active.end.min(self.sectors) / 2)
-        {
+        if self.active.is_some_and(|it| it.sector > it.end / 2) {
             self.prepare_spare(disk, probe);
         }
     }
@@ -361,6 +370,7 @@ impl LogWriter {
         }
         match self.preparing.as_mut()?.script.on_disk(op, result, disk)? {
             Progress::Step(_) => None,
+            Progress::Done if self.fill_segment(disk, probe) => None,
             Progress::Done => self.on_prepared(disk, probe),
             Progress::Failed(step) => {
                 self.on_preparation_failed(step, result, disk);
@@ -378,7 +388,7 @@ impl LogWriter {
         }
         match &mut self.preparing {
             Some(preparing) => preparing.script.resume_at(preparing.retry_step, disk),
-            None if self.replacement.is_some() => self.prepare_segment(disk, probe),
+            None if self.replacement.is_some() => self.prepare_replacement(disk, probe),
             None => self.start_next_group(disk, probe),
         }
     }
@@ -423,6 +433,7 @@ impl LogWriter {
         if let Some(place) = self.active.filter(fits) {
             return Some(place);
         }
+        self.overflow_bytes = self.overflow_bytes.max(next as u64);
         let spare = self.spare.take();
         if let Some(place) = spare.filter(fits) {
             self.activate(place);
@@ -436,7 +447,7 @@ impl LogWriter {
     }
 
     /// Moves as many queued records into `payload` as fit at `place`, and returns their number.
-    fn fill_payload(&mut self, place: WritePosition) -> u64 {
+    fn fill_payload(&mut self, place: WritePosition, limits: CopyLimits) -> u64 {
         let capacity = place.capacity();
         let block_capacity = self.alignment.align(1) as usize * sector::PAYLOAD_BYTES;
         let (mut count, mut superseded) = (0, 0);
@@ -445,7 +456,7 @@ impl LogWriter {
             let length = self.payload.len() + record::encoded_len(next);
             let is_long =
                 length > block_capacity && GROUP_TARGET_BYTES.is_reached_by(self.payload.len());
-            if is_long || length > capacity {
+            if is_long || length > capacity || !self.may_add(next, self.payload.len(), limits) {
                 break;
             }
             record::put(&mut self.payload, next);
@@ -473,8 +484,13 @@ impl LogWriter {
             self.synced,
             &self.payload,
         );
+        self.alignment.pad(&mut self.buffer);
         let data: Bytes = Arc::from(self.buffer.as_slice());
         let sector = self.sector_after(place.sector, &self.payload);
+        self.last_group_bytes = self.payload.len() as u64;
+        if let Some(extent) = self.segments.last_mut() {
+            extent.written_sectors = sector;
+        }
         self.logged_bytes += u64::from(sector - place.sector) * SECTOR as u64;
         self.active = Some(WritePosition { sector, ..place });
         self.buffer.clear();

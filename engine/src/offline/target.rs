@@ -4,9 +4,12 @@ use synod_port::files::{DiskOk, DiskOp};
 
 use super::OfflineError;
 use crate::config::Config;
+use crate::log::FileFormat;
 use crate::log::disk::DiskResult;
 use crate::log::identity::Identity;
-use crate::log::segment::{GroupAlignment, NO_CUT, SegmentHeader, numbered_name, preparation_ops};
+use crate::log::segment::{
+    GroupAlignment, NO_CUT, SegmentHeader, numbered_name, preparation_ops, tmp_name,
+};
 use crate::log::snapshot_file::{GROUP_BYTES, SnapshotFile, first_sector, put_group};
 use crate::log::snapshot_files::{self, LogPosition};
 use crate::log::store;
@@ -48,8 +51,10 @@ pub(super) fn write<M: StreamingStateMachine>(
         alignment: GroupAlignment::SECTORS,
         previous: 0,
         provisional_since: 0,
+        reused_from: 0,
     };
-    for op in preparation_ops(&header, &[], &mut ()) {
+    run(DiskOp::Create(tmp_name(header.number)))?;
+    for op in preparation_ops(&header, &[], header.sectors, &mut ()) {
         run(op)?;
     }
     // A node boots only if it has a promise, so that comes last.
@@ -88,6 +93,10 @@ fn write_snapshot<M: StreamingStateMachine>(
         base: LOG_START,
         id: frozen.id(),
     };
-    run(snapshot_files::write(name, 0, file.header(identity)))?;
+    run(snapshot_files::write(
+        name,
+        0,
+        file.header(identity, FileFormat::Version4),
+    ))?;
     run(DiskOp::Sync(name)).map(drop)
 }

@@ -11,7 +11,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.stop_proposing(fx);
-        if self.has_outgrown_disk() {
+        if self.has_lost_space() {
             return;
         }
         if !self.eras.may_start_pre_vote(&self.core) {
@@ -239,7 +239,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.core.statistics.0.elections_won += 1;
         self.followers.reset(now, &self.core);
         self.reads.restart(ballot, &self.core.probe);
-        self.start_admission(now);
+        self.start_admission();
         for vote in recovered {
             if vote.chosen {
                 self.learn(now, vote.slot, vote.value, fx);

@@ -199,7 +199,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     fn send_hello(&mut self, peer: NodeId, wants_reply: bool) {
         let is_healthy = !self.repair.is_running() && !self.lacks_space();
-        self.report_rooms(Destination::One(peer));
+        self.offer_space(Destination::One(peer));
         let (eras, core) = (&self.eras, &mut self.core);
         let hello = self
             .greetings

@@ -85,13 +85,14 @@ impl<P: Probe> Core<P> {
         let (node, generation) = (config.node, recovered.incarnation.generation());
         let founding = Arc::new(Membership::founding(config.nodes));
         let timeouts = (config.election_min, config.election_max);
+        let proposer = Proposer::new(&config, recovered.incarnation);
         Self {
+            proposer: proposer.with_busy_delay(options.busy_batch_delay),
             options,
             incarnation: recovered.incarnation,
             probe,
             members: Members::new(MemberId { node, generation }, founding),
             acceptor: Acceptor::default(),
-            proposer: Proposer::new(&config, recovered.incarnation),
             learner: Learner::new(Slot(0)),
             elector: Elector::new(node, config.nodes, timeouts, now, rng),
             chosen_log: ChosenLog::new(config.retransmit, config.election_max),

@@ -43,6 +43,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 }
                 None if self.core.proposer.queued() == 0 => break,
                 None if self.core.proposer.has_unprepared => self.prepared_batch(now, fx),
+                None if !self.core.proposer.batch_is_due(now) && !self.core.proposer.is_held => {
+                    break;
+                }
                 None => {
                     let (mut gate, machine) = (self.gate(), self.executor.machine());
                     let fits = |command: &QueuedCommand| gate.admits(command.bytes(), machine);
@@ -235,7 +238,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         self.core.assert_leader_holds_promise(ballot);
         self.commands.assert_no_request_lost(ballot, &self.core);
-        self.request_rooms(now);
+        self.request_space(now);
         let round = self.reads.start_round(now, &mut self.core);
         self.core.proposer.on_heartbeat(round);
         self.followers.on_heartbeat(now, round, &self.core);
@@ -370,6 +373,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         // A repair ends with a snapshot in any case, and cannot compact its log before.
         let is_postponed = self.postpones_values()
+            || self.exceeds_disk(&value)
             || (self.budget.is_some() && self.repair.is_running() && !self.snapshots.is_writing());
         self.log
             .log_learned((slot, &value), is_postponed, &mut self.core, fx);

@@ -132,7 +132,7 @@ impl Session {
     }
 
     /// Drops the replies below `sequence`, which the client has acknowledged.
-    #[inline]
+    #[inline(always)]
     fn drop_replies_below(&mut self, sequence: Sequence) {
         while self
             .replies

@@ -38,6 +38,7 @@ pub struct Proposer {
     /// The limits of a batch, in commands and in bytes.
     batch: (usize, usize),
     delay: Span,
+    busy_delay: Span,
     queue_max: usize,
     /// The shortest retransmission timeout.
     resend: Span,
@@ -70,6 +71,7 @@ impl Proposer {
             window: usize::try_from(config.window).unwrap_or(usize::MAX),
             batch: (config.batch_count as usize, config.batch_bytes as usize),
             delay: config.batch_delay,
+            busy_delay: Span(0),
             queue_max: config.queue,
             resend: config.retransmit,
             resend_max: Span(
@@ -89,6 +91,12 @@ impl Proposer {
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
         }
+    }
+
+    /// Sets [`busy_batch_delay`](crate::options::Options::busy_batch_delay).
+    pub(crate) const fn with_busy_delay(mut self, delay: Span) -> Self {
+        self.busy_delay = delay;
+        self
     }
 
     /// The current phase.
@@ -126,7 +134,7 @@ impl Proposer {
                     .queue
                     .front()
                     .filter(|_| room)
-                    .map(|first| first.since + self.delay);
+                    .map(|first| first.since + self.batch_delay());
                 earlier(resend, batch)
             }
         }

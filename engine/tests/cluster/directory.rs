@@ -11,6 +11,8 @@ pub struct Directory {
     pub files: BTreeMap<FileName, Vec<u8>>,
     /// The limit on the total length of all files, in bytes.
     pub capacity: Option<usize>,
+    /// Whether another program takes all space that is or becomes free.
+    pub has_greedy_neighbour: bool,
     /// Reads fail for files whose name has this prefix.
     pub unreadable: Option<&'static str>,
 }
@@ -106,11 +108,8 @@ impl Directory {
 
     fn resize(&mut self, file: FileName, length: usize) -> Result<(), DiskError> {
         let growth = length.saturating_sub(self.open(file)?.len());
-        if growth > 0
-            && self
-                .capacity
-                .is_some_and(|limit| self.used() + growth > limit)
-        {
+        let is_over = self.capacity.is_some_and(|it| self.used() + growth > it);
+        if growth > 0 && (is_over || self.has_greedy_neighbour) {
             return Err(DiskError::NoSpace);
         }
         // `Vec::resize` writes one byte at a time in unoptimised tests.

@@ -14,7 +14,9 @@ use crate::harness::{Cluster, config, config_of, write};
 
 const KIB: usize = 1024;
 /// The budget for a state of 40 KiB.
-const SMALLEST: usize = 160 * KIB;
+const SMALLEST: usize = 208 * KIB;
+/// The budget for a state of 85 KiB.
+const SMALL: usize = 304 * KIB;
 
 fn with_capacity(config: impl Fn(u8) -> Config, bytes: usize) -> (Cluster, SessionId) {
     with_capacities(ClusterVersion::LATEST, config, &[bytes; 3])
@@ -80,8 +82,8 @@ fn follower_whose_messages_are_lost_keeps_space_to_catch_up() {
             snapshot_slots,
             ..config(node)
         };
-        let (mut cluster, session) = with_capacity(config, 100_000 * KIB);
-        cluster.machines[2].directory.capacity = Some(160 * KIB);
+        let (mut cluster, session) =
+            with_capacities(ClusterVersion::LATEST, config, &[PLENTY, PLENTY, SMALLEST]);
         for sequence in 0..600 {
             match sequence {
                 1 => cluster.kill(2),
@@ -103,7 +105,7 @@ fn follower_whose_messages_are_lost_keeps_space_to_catch_up() {
 
 #[test]
 fn writes_that_outgrow_the_disk_are_refused_and_reads_continue() {
-    let (mut cluster, session) = with_capacity(config, 256 * KIB);
+    let (mut cluster, session) = with_capacity(config, SMALL);
     let refused = (0..1000).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
     let writes = refused.expect("the state cannot grow beyond the disk");
     assert!(writes > 85, "only {writes} KiB fit");
@@ -116,12 +118,13 @@ fn writes_that_outgrow_the_disk_are_refused_and_reads_continue() {
     assert!(put(&mut cluster, session, writes, 1000));
 }
 
-/// Lets another program take the ballast of `node`, and all other space.
+/// Lets another program take the free files of `node`, and all other space.
 fn lose_space(cluster: &mut Cluster, node: usize) {
     let directory = &mut cluster.machines[node].directory;
-    let ballast = directory.names("reserve-")[0];
-    directory.file(ballast).clear();
-    directory.capacity = Some(directory.used());
+    for file in directory.names("reserve-") {
+        directory.files.remove(&file);
+    }
+    directory.capacity = Some(directory.used() + 16 * KIB);
     cluster.start(node);
 }
 
@@ -207,7 +210,7 @@ fn assert_deletions_make_room(cluster: &mut Cluster, keys: u64) {
     assert_eq!(cluster.get("0"), Some(Vec::new()));
 }
 
-/// Checks that an idle cluster writes less than a tenth of a disk of 256 KiB in a minute.
+/// Checks that an idle cluster writes less than 25 KiB in a minute.
 fn assert_rests(cluster: &mut Cluster) {
     let written = |it: &Cluster| it.machines.iter().map(|it| it.bytes_written).sum::<usize>();
     let before = (written(cluster), elections(cluster));
@@ -219,7 +222,6 @@ fn assert_rests(cluster: &mut Cluster) {
 
 #[test]
 fn full_cluster_names_the_cause_rests_and_takes_deletions() {
-    const SMALL: usize = 256 * KIB;
     let layouts: [&[usize]; 4] = [&[SMALL], &[SMALL; 2], &[SMALL; 3], &[PLENTY, PLENTY, SMALL]];
     let raised = layouts.map(|it| (ClusterVersion::LATEST, it));
     // Before the raise, only the leader's disk counts.
@@ -242,32 +244,41 @@ fn shortage_that_compaction_ends_is_not_named() {
 }
 
 #[test]
-fn snapshot_that_cannot_fit_waits_for_deletions_or_a_larger_disk() {
+fn cluster_writes_compacts_and_boots_beside_a_program_that_takes_all_free_space() {
+    for nodes in [1, 3] {
+        let (mut cluster, session) = with_capacity(config_of(nodes), PLENTY);
+        assert!((0..100).all(|sequence| put(&mut cluster, session, sequence, 40)));
+        for machine in &mut cluster.machines {
+            (
+                machine.directory.capacity,
+                machine.directory.has_greedy_neighbour,
+            ) = (Some(0), true);
+        }
+        for sequence in 100..900 {
+            assert!(put(&mut cluster, session, sequence, 40), "{sequence}");
+            if sequence % 100 < 4 {
+                (0..nodes).for_each(|node| cluster.start(node.into()));
+            }
+        }
+        assert_values(&mut cluster, 900, 40);
+        assert!((0..nodes).all(|node| !cluster.node(node.into()).is_low_on_space()));
+    }
+}
+
+#[test]
+fn cluster_whose_voters_have_all_lost_their_space_rests_and_continues_when_space_returns() {
     let (mut cluster, session) = with_capacity(config, PLENTY);
     assert!((0..400).all(|sequence| put(&mut cluster, session, sequence, 1000)));
-    for node in 0..3 {
-        cluster.step(node, Input::Snapshot);
-        cluster.run(100);
-        // Without its reserve, the disk has room for three quarters of the state.
-        let directory = &mut cluster.machines[node].directory;
-        let reserve = directory.names("reserve-")[0];
-        directory.file(reserve).truncate(300 * KIB);
-        directory.capacity = Some(directory.used());
-    }
-    (400..1000)
-        .find(|sequence| !put(&mut cluster, session, *sequence, 1000))
-        .unwrap();
-    assert!(named_refusals(&cluster) > 0);
+    (0..3).for_each(|node| lose_space(&mut cluster, node));
+    assert!(!put(&mut cluster, session, 400, 1000));
+    assert!((0..3).all(|node| cluster.node(node).is_low_on_space()));
     assert_rests(&mut cluster);
-
-    let mut enlarged = cluster.clone();
-    for machine in &mut enlarged.machines {
+    for machine in &mut cluster.machines {
         machine.directory.capacity = None;
     }
-    enlarged.run(1000);
-    assert!((0..3).all(|node| !enlarged.node(node).is_low_on_space()));
-
-    assert_deletions_make_room(&mut cluster, 350);
+    cluster.run(1000);
+    assert!(put(&mut cluster, session, 400, 1000));
+    assert_values(&mut cluster, 401, 1000);
 }
 
 #[test]
@@ -328,7 +339,7 @@ fn deletion_gets_past_a_full_window_that_the_followers_ignore() {
 fn state_stays_within_the_disk_of_a_voter_that_is_down() {
     for restarts in [false, true] {
         let (mut cluster, session) =
-            with_capacities(ClusterVersion::LATEST, config, &[PLENTY, PLENTY, 256 * KIB]);
+            with_capacities(ClusterVersion::LATEST, config, &[PLENTY, PLENTY, SMALL]);
         assert!(put(&mut cluster, session, 0, 1000));
         cluster.kill(2);
         (0..2)
@@ -348,25 +359,22 @@ fn state_stays_within_the_disk_of_a_voter_that_is_down() {
 
 #[test]
 fn space_returns_when_the_state_has_shrunk() {
+    let config = |node| Config {
+        snapshot_slots: 100,
+        ..config(node)
+    };
     let (mut cluster, session) = with_capacity(config, PLENTY);
     assert!((0..900).all(|sequence| put(&mut cluster, session, sequence, 1000)));
-    let ballast = |cluster: &mut Cluster| {
-        let directory = &mut cluster.machines[1].directory;
-        directory.file(directory.names("reserve-")[0]).len()
-    };
-    assert!(ballast(&mut cluster) > 900 * KIB);
+    let used = |cluster: &Cluster| cluster.machines[1].directory.used();
+    assert!(used(&cluster) > 2000 * KIB);
     delete_keys(&mut cluster, 900);
     cluster.run(5000);
-    assert!(
-        ballast(&mut cluster) < 200 * KIB,
-        "{}",
-        ballast(&mut cluster)
-    );
+    assert!(used(&cluster) < 400 * KIB, "{}", used(&cluster));
 }
 
 #[test]
 fn cached_replies_give_way_to_data_and_their_retries_do_not_run() {
-    let (mut cluster, session) = with_capacity(config, 256 * KIB);
+    let (mut cluster, session) = with_capacity(config, SMALL);
     assert!(put(&mut cluster, session, 0, 1000));
     let read = |cluster: &mut Cluster, nonce| match cluster
         .send_with_retries(&Request::Register { nonce })
@@ -425,8 +433,8 @@ fn put_large(cluster: &mut Cluster, session: SessionId, sequence: u64) -> bool {
 
 #[test]
 fn value_that_no_quorum_can_log_is_refused_and_smaller_ones_continue() {
-    for of_leader in [160 * KIB, PLENTY] {
-        let (mut cluster, session) = with_capacity(large_batches, 160 * KIB);
+    for of_leader in [SMALLEST, PLENTY] {
+        let (mut cluster, session) = with_capacity(large_batches, SMALLEST);
         cluster.machines[0].directory.capacity = Some(of_leader);
         assert!(
             !put_large(&mut cluster, session, 0) && named_refusals(&cluster) > 0,
@@ -455,7 +463,7 @@ fn large_value_is_committed_with_followers_that_know_no_room() {
 
 #[test]
 fn full_cluster_transfers_its_leadership_and_replaces_a_member() {
-    let (mut cluster, _) = filled(ClusterVersion::LATEST, &[256 * KIB; 3]);
+    let (mut cluster, _) = filled(ClusterVersion::LATEST, &[SMALL; 3]);
     cluster.run(2000);
     assert!((0..3).all(|node| cluster.node(node).is_low_on_space()));
     let target = Some(NodeId(1));
@@ -474,12 +482,11 @@ fn full_cluster_transfers_its_leadership_and_replaces_a_member() {
 
 #[test]
 fn node_whose_budget_is_lowered_below_its_state_deletes_and_returns_to_the_budget() {
-    const BUDGET: usize = 256 * KIB;
     for (nodes, keys) in [(1, 120), (1, 200), (3, 400)] {
         let (mut cluster, session) = with_capacity(config_of(nodes), PLENTY);
         assert!((0..keys).all(|sequence| put(&mut cluster, session, sequence, 1000)));
         for node in 0..nodes.into() {
-            cluster.machines[node].options.disk_budget_bytes = Some(BUDGET as u64);
+            cluster.machines[node].options.disk_budget_bytes = Some(SMALL as u64);
             cluster.start(node);
         }
         // The reservation stays, but does not rise.
@@ -489,7 +496,7 @@ fn node_whose_budget_is_lowered_below_its_state_deletes_and_returns_to_the_budge
         let session = delete_keys(&mut cluster, keys - 20);
         assert!((keys..keys + 300).all(|sequence| put(&mut cluster, session, sequence, 10)));
         for machine in &cluster.machines {
-            assert!(machine.directory.used() <= BUDGET, "{keys}");
+            assert!(machine.directory.used() <= SMALL, "{keys}");
         }
     }
 }

@@ -73,6 +73,10 @@ impl synod_engine::io::Sink for DiskSink<'_> {
         self.0.push(output);
     }
 
+    fn has_late_writes(&self) -> bool {
+        false
+    }
+
     fn free_disk_bytes(&self) -> Option<u64> {
         Some(self.1.capacity?.saturating_sub(self.1.used()) as u64)
     }

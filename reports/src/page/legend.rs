@@ -44,7 +44,7 @@ const GROUPS: [Group; 8] = [
         hue: 0,
         messages: "accept|append|append_entries|append-entries|MsgApp|MsgAppend,\
             accepted|append_reply|append-reply|MsgAppResp|MsgAppendResponse,\
-            accept-backlog,digest,low-space,room-request|rooms-request,room|rooms,\
+            accept-backlog,digest,low-space,room-request|space-request,room|space-offer,\
             MsgProp|MsgPropose,budget",
         events: "accepts,commits,applies,executes,verifies-state,disputes-state",
     },

@@ -142,3 +142,12 @@ pub trait ImmediateDisk {
     /// Applies a store to a mapped file.
     fn store_now(&mut self, op: &MemoryOp);
 }
+
+/// What a host knows about its disk, without a disk operation.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DiskFacts {
+    /// The free space in bytes.
+    pub free_bytes: u64,
+    /// Whether the writes of a killed process may land after its restart.
+    pub has_late_writes: bool,
+}

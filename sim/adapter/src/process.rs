@@ -185,9 +185,19 @@ pub trait Process {
     /// reboots replicas from their disks instead, and skips `fencing-audit` and branching.
     fn fork(&self) -> Option<Box<dyn Process>>;
 
-    /// Returns where the simulator should put the free bytes of the disk, if the step with `input` needs them.
+    /// Returns the voter whose disk keeps the state from growing, if there is one.
     #[doc(hidden)]
-    fn free_disk_bytes(&mut self, _now: Now, _input: &Input<'_>) -> Option<&mut Option<u64>> {
+    fn space_limited_by(&self) -> Option<Node> {
+        None
+    }
+
+    /// Returns where the simulator should put the facts about the disk, if the step with `input` needs them.
+    #[doc(hidden)]
+    fn disk_facts(
+        &mut self,
+        _now: Now,
+        _input: &Input<'_>,
+    ) -> Option<&mut crate::internal::DiskFacts> {
         None
     }
 

@@ -25,7 +25,7 @@ use synod_adapter::assumptions::{Clocks, Links};
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::internal::{MemoryOp, Platform};
+use synod_adapter::internal::{DiskFacts, MemoryOp, Platform};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
 use synod_adapter::membership::{CommandResult, Deployment, MemberStatus};
 use synod_adapter::process::{
@@ -462,8 +462,12 @@ impl Process for Replica {
         }))
     }
 
-    fn free_disk_bytes(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<u64>> {
-        self.engine.free_disk_bytes(now, input)
+    fn space_limited_by(&self) -> Option<Node> {
+        self.engine.space_limited_by()
+    }
+
+    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut DiskFacts> {
+        self.engine.disk_facts(now, input)
     }
 
     fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {

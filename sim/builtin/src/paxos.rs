@@ -28,7 +28,7 @@ use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::internal::Platform;
+use synod_adapter::internal::{DiskFacts, Platform};
 use synod_adapter::membership::{CommandResult, Deployment, MemberStatus, VersionedFeature};
 use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
@@ -357,8 +357,8 @@ struct EngineProcess<P: FactSource> {
     /// The answer to the operator's last command.
     command_result: Option<operator::Answer>,
     halt: Option<io::Halt>,
-    /// The free bytes of the disk, and when a fault may have changed them unnoticed.
-    free_disk: (Option<u64>, u64),
+    /// The facts about the disk, and when a fault may have changed them unnoticed.
+    disk: (DiskFacts, u64),
 }
 
 fn new_process<P: FactSource>(
@@ -403,7 +403,7 @@ fn new_process<P: FactSource>(
         memory: Vec::new(),
         command_result: None,
         halt: None,
-        free_disk: (None, 0),
+        disk: Default::default(),
     })
 }
 
@@ -433,7 +433,7 @@ impl<P: FactSource> EngineProcess<P> {
             halt: &mut self.halt,
             prepares: self.node.machine().prepares,
             host: self.host,
-            free_disk_bytes: self.free_disk.0,
+            disk: self.disk.0,
         };
         (&mut self.node, self.application.as_deref_mut(), sink)
     }
@@ -513,11 +513,16 @@ impl<P: FactSource> Process for EngineProcess<P> {
         Some(Box::new(self.clone()))
     }
 
-    fn free_disk_bytes(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<u64>> {
-        let (bytes, stale_at) = &mut self.free_disk;
+    fn space_limited_by(&self) -> Option<Node> {
+        let status = self.node.status(Default::default())?;
+        status.reservation.limited_by.map(|voter| Node(voter.0))
+    }
+
+    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut DiskFacts> {
+        let (facts, stale_at) = &mut self.disk;
         (matches!(input, Input::Disk { .. }) || now.mono >= *stale_at).then(|| {
             *stale_at = now.mono + FREE_SPACE_INTERVAL.0;
-            bytes
+            facts
         })
     }
 
@@ -594,7 +599,7 @@ struct OutputSink<'a> {
     /// Whether the leader prepares values, which may be too large for the disks.
     prepares: bool,
     host: HostKind,
-    free_disk_bytes: Option<u64>,
+    disk: DiskFacts,
 }
 
 impl io::Sink for OutputSink<'_> {
@@ -622,7 +627,11 @@ impl io::Sink for OutputSink<'_> {
     }
 
     fn free_disk_bytes(&self) -> Option<u64> {
-        self.free_disk_bytes
+        Some(self.disk.free_bytes)
+    }
+
+    fn has_late_writes(&self) -> bool {
+        self.disk.has_late_writes
     }
 
     fn supports_memory(&self) -> bool {

@@ -12,6 +12,7 @@ use rustix::io::Errno;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 
+use super::allocation::{self, ShortageLog};
 use super::mapped::MappedFiles;
 use super::presence::VitalFiles;
 use super::uncached;
@@ -30,6 +31,7 @@ pub(crate) struct Files {
     open: Mutex<HashMap<FileName, Arc<File>>>,
     mapped: MappedFiles,
     vital: VitalFiles,
+    shortages: ShortageLog,
 }
 
 impl Files {
@@ -39,6 +41,7 @@ impl Files {
             open: Mutex::default(),
             mapped: MappedFiles::default(),
             vital: VitalFiles::default(),
+            shortages: ShortageLog::default(),
         }
     }
 
@@ -106,6 +109,9 @@ impl Files {
         if fault == DiskError::Io {
             tracing::warn!("cannot {action} {}: {cause}", path.display());
         }
+        if fault == DiskError::NoSpace {
+            self.shortages.explain(op, self.dir.handle());
+        }
         Ok(Err(fault))
     }
 
@@ -125,6 +131,7 @@ impl Files {
             }
             DiskOp::Create(file) => {
                 let created = Arc::new(self.dir.create_file(file.as_str())?);
+                allocation::turn_off_copy_on_write(&created);
                 self.open_files().insert(file, created);
                 self.vital.insert(file);
             }
@@ -133,12 +140,12 @@ impl Files {
                 offset,
                 ref data,
             } => {
-                let (is_ballast, file) = (file.as_str().starts_with("reserve-"), self.file(file)?);
-                if !(is_ballast && allocate(&file, offset, data.len() as u64)?) {
+                let (is_free, file) = (file.as_str().starts_with("reserve-"), self.file(file)?);
+                if !(is_free && allocation::allocate(&file, offset, data.len() as u64)?) {
                     file.write_all_at(data, offset)?;
                 }
             }
-            DiskOp::Truncate { file, length } => set_length(&*self.file(file)?, length)?,
+            DiskOp::Truncate { file, length } => self.file(file)?.set_len(length)?,
             DiskOp::Rename { from, to } => {
                 self.vital.remove(from);
                 self.vital.remove(to);
@@ -201,37 +208,6 @@ impl Files {
     fn path(&self, file: FileName) -> PathBuf {
         self.dir.path().join(file.as_str())
     }
-}
-
-/// Takes the space for zeros that nobody reads, without writing them. Returns whether the file system can do that.
-#[cfg(target_os = "linux")]
-fn allocate(file: &File, offset: u64, length: u64) -> io::Result<bool> {
-    match rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), offset, length) {
-        Ok(()) => Ok(true),
-        Err(error @ (Errno::NOSPC | Errno::DQUOT)) => Err(error.into()),
-        Err(_) => Ok(false),
-    }
-}
-
-#[cfg(not(target_os = "linux"))]
-fn allocate(_: &File, _: u64, _: u64) -> io::Result<bool> {
-    Ok(false)
-}
-
-/// Grows a file by writing zeros. After `fallocate`, each fsync of the log would also have to
-/// journal the change of an extent from unwritten to written.
-fn set_length(file: &File, length: u64) -> io::Result<()> {
-    static ZEROS: [u8; 1 << 16] = [0; 1 << 16];
-    let old = file.metadata()?.len();
-    if length <= old {
-        return file.set_len(length);
-    }
-    let written = (old..length).step_by(ZEROS.len()).try_for_each(|offset| {
-        let count = (length - offset).min(ZEROS.len() as u64) as usize;
-        file.write_all_at(&ZEROS[..count], offset)
-    });
-    // A failed operation must not keep the space that it took.
-    written.or_else(|error| file.set_len(old).and(Err(error)))
 }
 
 /// Returns the engine's name for `error`, or `None` if the disk is not its cause.

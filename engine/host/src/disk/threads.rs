@@ -3,12 +3,15 @@
 //! One thread writes and syncs the log, or stores, flushes and fences it. The other does everything else, so a snapshot or the
 //! preparation of a segment never queues ahead of a commit. Group commit is the engine's: it keeps
 //! one group in flight, and the records that arrive meanwhile form the next.
+//!
+//! The engine follows each write of a segment with an fsync. The log's thread runs both as one job, so that the
+//! fsync does not wait for a turn of the event loop, and the engine's own request then has nothing left to do.
 
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use synod_port::files::{DiskOp, OpId};
+use synod_port::files::{DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 use tokio::sync::mpsc::UnboundedSender;
 
@@ -30,6 +33,14 @@ enum Job {
     Disk(OpId, DiskOp),
     Memory(MemoryOp),
     CheckPresence,
+}
+
+/// Whether `file` is a segment in use. It was synced before it got its name, and each write to it includes an fsync.
+pub(crate) fn is_segment(file: FileName) -> bool {
+    matches!(
+        file.as_bytes().strip_prefix(b"log-"),
+        Some([b'0'..=b'9', ..])
+    )
 }
 
 /// Waits for a job, or until `check_at`. Returns `None` once the queue is closed.
@@ -91,8 +102,13 @@ impl DiskThreads {
                         }
                     };
                     let started = Instant::now();
-                    let result =
+                    let mut result =
                         std::mem::replace(&mut stored, Ok(())).and_then(|()| files.perform(&op));
+                    if let (DiskOp::Write { file, .. }, Ok(Ok(_))) = (&op, &result)
+                        && is_segment(*file)
+                    {
+                        result = files.perform(&DiskOp::Sync(*file));
+                    }
                     if done
                         .send(Completion {
                             id,

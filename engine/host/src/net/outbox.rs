@@ -22,6 +22,14 @@ const STALL: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, Default)]
 pub struct OutputBudget(Arc<AtomicUsize>);
 
+impl OutputBudget {
+    /// Whether the outboxes hold 256 MiB.
+    #[must_use]
+    pub fn is_used_up(&self) -> bool {
+        self.0.load(Relaxed) >= BUDGET_BYTES
+    }
+}
+
 /// A buffer that any task fills, and that one task writes to a connection. All that is pushed
 /// during one write goes out with the next, which batches system calls under load.
 ///
@@ -39,6 +47,8 @@ struct State {
     queued: Vec<u8>,
     /// The length of `queued`, plus the bytes that are being written.
     unwritten: usize,
+    /// The bytes that count in the budget. A buffer takes its memory until all of it is written.
+    held: usize,
     /// The bytes that the connection has taken.
     written: u64,
     is_closed: bool,
@@ -67,6 +77,7 @@ impl Outbox {
         write(&mut state.queued);
         let added = state.queued.len() - before;
         state.unwritten += added;
+        state.held += added;
         self.budget.0.fetch_add(added, Relaxed);
         if before == 0 {
             self.filled.notify_one();
@@ -76,7 +87,7 @@ impl Outbox {
     /// Whether producers should hold back.
     #[must_use]
     pub fn is_full(&self) -> bool {
-        let is_tight = self.budget.0.load(Relaxed) >= BUDGET_BYTES;
+        let is_tight = self.budget.is_used_up();
         self.state().unwritten >= if is_tight { SMALL_BYTES } else { FULL_BYTES }
     }
 
@@ -139,7 +150,7 @@ impl Outbox {
                     .get(count..)
                     .filter(|_| count > 0)
                     .ok_or(io::ErrorKind::WriteZero)?;
-                self.release(count);
+                self.release(count, if rest.is_empty() { bytes.len() } else { 0 });
             }
             unless_stalled(stall, writer.flush()).await?;
             bytes.clear();
@@ -164,18 +175,19 @@ impl Outbox {
     /// Drops all bytes. No write may be in progress.
     pub(crate) fn clear(&self) {
         let mut state = self.state();
-        state.queued = Vec::new();
+        (state.queued, state.unwritten) = (Vec::new(), 0);
         self.budget
             .0
-            .fetch_sub(std::mem::take(&mut state.unwritten), Relaxed);
+            .fetch_sub(std::mem::take(&mut state.held), Relaxed);
     }
 
-    fn release(&self, count: usize) {
+    fn release(&self, count: usize, freed: usize) {
         let mut state = self.state();
         state.unwritten -= count;
+        state.held -= freed;
         state.written += count as u64;
         drop(state);
-        self.budget.0.fetch_sub(count, Relaxed);
+        self.budget.0.fetch_sub(freed, Relaxed);
         self.drained.notify_one();
     }
 

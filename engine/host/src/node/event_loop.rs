@@ -13,7 +13,7 @@ use synod_engine::notification::Notification;
 use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::{Now, Span};
-use synod_port::files::{DiskError, DiskOp};
+use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 use synod_port::memory::MemoryOp;
 use tokio::sync::{mpsc, oneshot};
 
@@ -27,7 +27,7 @@ use super::watchdog::{Watchdog, WatchdogTimes};
 use crate::admin::protocol::{AdminReply, AdminRequest};
 use crate::clock::{self, Alarm};
 use crate::data_dir::Manifest;
-use crate::disk::{Completion, DiskThreads};
+use crate::disk::{Completion, DiskThreads, is_segment};
 use crate::error::HostError;
 use crate::host::Exit;
 use crate::names::{Address, MemberName, NodeName};
@@ -92,6 +92,8 @@ pub(super) struct Router {
     /// The bytes of the frames and the disk writes that the node has taken and produced.
     bytes_moved: u64,
     disk: DiskThreads,
+    /// The fsyncs of segments, which their writes have included.
+    done_syncs: Vec<OpId>,
     notifications: Vec<Notification>,
     halt: Option<Halt>,
 }
@@ -114,6 +116,10 @@ impl Sink for Router {
             }
             Output::Send { .. } => self.counters.peer_frames_dropped += 1,
             Output::Reply { to, bytes } => self.clients.reply(to, &bytes),
+            Output::Disk {
+                op,
+                what: DiskOp::Sync(file),
+            } if is_segment(file) => self.done_syncs.push(op),
             Output::Disk { op, what } => self.disk.submit(op, what),
             Output::Ready => {}
             Output::Halt(halt) => self.halt = Some(halt),
@@ -122,6 +128,11 @@ impl Sink for Router {
 
     fn free_disk_bytes(&self) -> Option<u64> {
         self.disk.free_bytes()
+    }
+
+    /// The writes block, so none outlives the lock on the directory.
+    fn has_late_writes(&self) -> bool {
+        false
     }
 
     fn supports_memory(&self) -> bool {
@@ -174,6 +185,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             counters: Counters::default(),
             bytes_moved: 0,
             disk,
+            done_syncs: Vec::new(),
             notifications: Vec::new(),
             halt: None,
         };
@@ -363,6 +375,11 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             self.router.bytes_moved += bytes.len() as u64;
         }
         self.node.step(now, input, &mut self.router);
+        while let Some(op) = self.router.done_syncs.pop() {
+            let result = Ok(DiskOk::Done);
+            self.node
+                .step(now, Input::Disk { op, result }, &mut self.router);
+        }
     }
 
     fn on_disk(&mut self, now: Now, completion: Completion) -> Result<(), HostError> {
@@ -370,14 +387,19 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
         match (&completion.op, &result) {
             // A full disk has its own metric, and the engine tests it several times per second.
             (_, Err(DiskError::Io)) => counters.disk_errors += 1,
-            (DiskOp::Truncate { file, .. }, _) if file.as_str().starts_with("reserve-") => {}
-            (DiskOp::Write { data, .. }, Ok(_)) => counters.bytes_written += data.len() as u64,
-            (DiskOp::Truncate { length, .. }, Ok(_)) => counters.bytes_preallocated += length,
-            (DiskOp::Sync(_) | DiskOp::SyncDir, Ok(_)) => {
-                counters.syncs += 1;
-                counters.sync_nanos += clock::nanos(completion.took);
+            (DiskOp::Write { file, data, .. }, Ok(_)) if file.as_str().starts_with("reserve-") => {
+                counters.bytes_preallocated += data.len() as u64
             }
+            (DiskOp::Write { data, .. }, Ok(_)) => counters.bytes_written += data.len() as u64,
             _ => {}
+        }
+        let is_sync = match completion.op {
+            DiskOp::Write { file, .. } => is_segment(file),
+            ref op => matches!(op, DiskOp::Sync(_) | DiskOp::SyncDir),
+        };
+        if is_sync && result.is_ok() {
+            counters.syncs += 1;
+            counters.sync_nanos += clock::nanos(completion.took);
         }
         self.step(
             now,

@@ -197,7 +197,8 @@ impl Arguments {
         });
 
         let host = builder.start_with(|config, options| {
-            Node::with_options(config, options, TimedStore::default(), probe)
+            let store = TimedStore::of_node((config.cluster.0, config.node.0));
+            Node::with_options(config, options, store, probe)
         });
         let host = host.map_err(|error| explain(error, &self.dir))?;
         let handle = host.handle().clone();

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::discovery::Discovery;
 use super::intake::{ConnectionReader, READ_BYTES};
+use super::reply_room::{ReplyRoom, ReservedRoom};
 use super::session::{Session, Step};
 use crate::clock_refresh::SharedClockRefresh;
 use crate::memory::Usage;
@@ -49,6 +50,7 @@ pub(crate) struct RespServer {
     max_connections: u32,
     permits: Semaphore,
     budget: OutputBudget,
+    pub reply_room: ReplyRoom,
     clock_refresh: SharedClockRefresh,
     draining: watch::Sender<bool>,
     pub counters: RespCounters,
@@ -70,6 +72,7 @@ impl RespServer {
             max_connections,
             permits: Semaphore::new(max_connections as usize),
             budget: OutputBudget::default(),
+            reply_room: ReplyRoom::default(),
             clock_refresh: SharedClockRefresh::default(),
             draining: watch::Sender::new(false),
             counters: RespCounters::default(),
@@ -185,7 +188,7 @@ impl RespServer {
         let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
         let mut session = Session::new(id.cast_signed(), self.password.clone());
         let mut draining = self.draining.subscribe();
-        let mut switches = None;
+        let (mut switches, mut room) = (None, ReservedRoom::default());
         let login_by = Instant::now() + LOGIN;
         loop {
             let mut rest = &input.bytes[..];
@@ -205,13 +208,21 @@ impl RespServer {
                 }
                 input.wait_for_room().await;
             }
+            room.release();
             match step {
                 Step::Flush => tokio::task::yield_now().await,
                 Step::Call(call) => {
                     let result = self
-                        .call(call, session.commands_in_flight())
+                        .call(call, session.commands_in_flight(), &mut room)
                         .await
                         .map(|it| it.result);
+                    let bytes = result.as_ref().map_or(0, |it| it.len());
+                    if self.budget.is_used_up() && !self.reply_room.extend(&mut room, bytes) {
+                        self.counters.unknown_outcomes.fetch_add(1, Relaxed);
+                        return Some(
+                            "unread replies left no memory for the reply to a write".to_owned(),
+                        );
+                    }
                     if result == Err(CallError::Failed(Cause::NoSpace)) {
                         session.full_voter =
                             self.host.status().await.and_then(|it| it.space_limited_by);
@@ -264,7 +275,12 @@ impl RespServer {
     }
 
     /// Sends the operation of `call`, which has `commands`, through the node's client.
-    async fn call(&self, call: Call, commands: &Operation) -> Result<Answer, CallError> {
+    async fn call<'a>(
+        &'a self,
+        call: Call,
+        commands: &Operation,
+        room: &mut ReservedRoom<'a>,
+    ) -> Result<Answer, CallError> {
         let mut level = *self.level.borrow();
         if level < FeatureLevel::MachineVersion2 {
             // A new cluster raises its versions just after it has become ready.
@@ -277,7 +293,9 @@ impl RespServer {
         {
             self.clock_refresh.run(self.host.client(), commands).await?;
         }
-        self.host.client().call(call).await
+        (self.reply_room)
+            .call(self.host.client(), (call, commands), room)
+            .await
     }
 
     fn info(&self, status: &NodeStatus, usage: &Usage) -> String {

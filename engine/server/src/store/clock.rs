@@ -59,7 +59,7 @@ pub struct Timekeeper {
 /// A reading of the store's clock, and a later reading of the node's.
 #[derive(Clone, Copy, Debug)]
 struct Anchor {
-    /// The number of ticks up to which the anchor holds. All since `millis` are this timekeeper's.
+    /// The number of ticks up to which the anchor holds. No other node's tick since `millis` has started a time to live.
     ticks: u64,
     millis: u64,
     local: Duration,
@@ -92,20 +92,38 @@ impl Timekeeper {
 
     /// Like [`poll`](Self::poll), whether or not a tick is due.
     pub(super) fn measure(&mut self, state: ClockState, now: Duration) -> Option<Tick> {
-        self.anchor.take_if(|anchor| anchor.ticks != state.ticks);
-        let anchor = self.anchor.get_or_insert(Anchor {
+        let holds = |it: &Anchor| it.ticks == state.ticks && self.reading(it, now) >= state.millis;
+        self.anchor = self.anchor.filter(holds);
+        let anchor = *self.anchor.get_or_insert(Anchor {
             ticks: state.ticks,
             millis: state.millis,
             local: now,
         });
-        let local_nanos = now.saturating_sub(anchor.local).as_nanos();
-        let elapsed = local_nanos / (1_000_000 + u128::from(self.max_drift_ppm));
-        let millis = anchor.millis.saturating_add(elapsed.try_into().ok()?);
         Some(Tick {
             after: state.ticks,
-            millis,
+            millis: self.reading(&anchor, now),
             revision: state.revision,
         })
+    }
+
+    /// Returns the most that the store's clock may show at the time `now` of the node's.
+    fn reading(&self, anchor: &Anchor, now: Duration) -> u64 {
+        let local_nanos = now.saturating_sub(anchor.local).as_nanos();
+        let elapsed = local_nanos / (1_000_000 + u128::from(self.max_drift_ppm));
+        (anchor.millis).saturating_add(elapsed.try_into().unwrap_or(0))
+    }
+
+    /// Notes that a tick which this node measured at `local`, perhaps in an earlier process, has led to `state`.
+    pub(super) fn on_own_tick(&mut self, state: ClockState, local: Duration) {
+        let (ticks, millis) = (state.ticks, state.millis);
+        // The older anchor has lost no fractions of milliseconds.
+        let is_same = |it: &Anchor| it.ticks + 1 == ticks && self.reading(it, local) == millis;
+        let older = self.anchor.filter(is_same).map(|it| Anchor { ticks, ..it });
+        self.anchor = older.or(Some(Anchor {
+            ticks,
+            millis,
+            local,
+        }));
     }
 
     /// Notes that the last tick from [`poll`](Self::poll) was applied. The time that its commit took
@@ -114,7 +132,7 @@ impl Timekeeper {
         self.on_applied_after(tick.after);
     }
 
-    /// Notes that the tick which followed the first `ticks` ticks was this timekeeper's.
+    /// Notes that the tick which followed the first `ticks` ticks was this timekeeper's, or has started no time to live.
     pub(super) fn on_applied_after(&mut self, ticks: u64) {
         if let Some(anchor) = self.anchor.as_mut().filter(|it| it.ticks == ticks) {
             anchor.ticks += 1;

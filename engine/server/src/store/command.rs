@@ -274,6 +274,24 @@ impl Command<'_> {
         }
     }
 
+    /// Whether the response may be long.
+    pub(super) const fn returns_values(&self) -> bool {
+        matches!(
+            self,
+            Self::Get { .. }
+                | Self::GetMany { .. }
+                | Self::GetRange { .. }
+                | Self::GetAndDelete { .. }
+                | Self::SetWithLifetime {
+                    returns_old: true,
+                    ..
+                }
+                | Self::Keys { .. }
+                | Self::Scan { .. }
+                | Self::Eval { .. }
+        )
+    }
+
     pub(super) const fn effect(&self) -> Effect {
         self.properties().1
     }

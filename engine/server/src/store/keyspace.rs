@@ -107,6 +107,11 @@ impl Keyspace {
         self.counters.as_ref().map_or(0, |it| it.revision)
     }
 
+    /// Whether a time to live waits for its first tick.
+    pub(super) fn has_unstarted(&self) -> bool {
+        self.unstarted.len() > 0
+    }
+
     pub(super) fn ticks(&self) -> u64 {
         self.counters.as_ref().map_or(0, |it| it.ticks)
     }
@@ -251,7 +256,7 @@ impl Keyspace {
             ticks: counters.ticks,
             millis: counters.clock_millis,
             revision: counters.revision,
-            has_unstarted: first(&self.unstarted).is_some(),
+            has_unstarted: self.has_unstarted(),
             next_deadline: first(&self.deadlines).map(|(deadline, _)| *deadline),
         })
     }

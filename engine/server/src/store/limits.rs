@@ -24,6 +24,9 @@ pub(super) struct Allowance {
     pub is_full: bool,
     /// A later reading of the store's clock than its last tick. Only the leader has one, while it prepares.
     pub clock_millis: Option<u64>,
+    /// The bytes of responses for which the sender of a read has room, and whether the read has needed more.
+    pub reply_limit: Option<usize>,
+    pub exceeds_reply_limit: bool,
 }
 
 impl Allowance {
@@ -32,6 +35,15 @@ impl Allowance {
         match self.work {
             ..=OPERATION_WORK => Ok(()),
             _ => Err(CommandError::TooMuchWork),
+        }
+    }
+
+    /// Fails if responses of `bytes` exceed the [`reply_limit`](Self::reply_limit).
+    pub(super) fn check_reply(&mut self, bytes: usize) -> Result<(), CommandError> {
+        self.exceeds_reply_limit |= self.reply_limit.is_some_and(|limit| bytes > limit);
+        match self.exceeds_reply_limit {
+            true => Err(CommandError::ReplyTooLarge),
+            false => Ok(()),
         }
     }
 

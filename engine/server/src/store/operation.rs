@@ -63,6 +63,8 @@ pub struct Operation {
     writes_below: usize,
     /// The number of commands up to the last one that reads the store's clock.
     clock_reads_below: usize,
+    /// The number of commands up to the last one whose response may be long.
+    values_below: usize,
 }
 
 impl Operation {
@@ -94,6 +96,7 @@ impl Operation {
             starts: Vec::new(),
             writes_below: 0,
             clock_reads_below: 0,
+            values_below: 0,
         }
     }
 
@@ -215,6 +218,14 @@ impl Operation {
         if command.reads_clock() {
             self.clock_reads_below = self.starts.len();
         }
+        if command.returns_values() {
+            self.values_below = self.starts.len();
+        }
+    }
+
+    /// Whether a response may be long.
+    pub(crate) const fn returns_values(&self) -> bool {
+        self.values_below > 0
     }
 
     /// Whether this is a write that reads the store's clock.
@@ -271,6 +282,7 @@ impl Operation {
         self.bytes.drain(1..end);
         self.starts.drain(..count.min(self.starts.len()));
         self.starts.iter_mut().for_each(|start| *start -= end - 1);
+        self.values_below = self.values_below.saturating_sub(count);
         self.writes_below = self.writes_below.saturating_sub(count);
         self.clock_reads_below = self.clock_reads_below.saturating_sub(count);
     }

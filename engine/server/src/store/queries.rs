@@ -30,7 +30,8 @@ pub(super) fn query(
                 .iter()
                 .filter_map(|key| entries.get(key))
                 .map(<[u8]>::len);
-            check_room(result.len() + bytes.sum::<usize>())?;
+            let bytes = result.len() + bytes.sum::<usize>();
+            check_room(bytes).and_then(|()| allowance.check_reply(bytes))?;
             keys.iter().for_each(|key| get(key).encode(&mut items));
             Response::Array(&items)
         }
@@ -57,7 +58,8 @@ pub(super) fn query(
             allowance.spend(entries.count_keys() as u64 * KEY_WORK)?;
             for (_, entry) in entries.entries_from(0) {
                 if glob::matches(pattern, entry.key, allowance)? {
-                    check_room(result.len() + items.len())?;
+                    let bytes = result.len() + items.len();
+                    check_room(bytes).and_then(|()| allowance.check_reply(bytes))?;
                     Response::Value(entry.key).encode(&mut items);
                 }
             }
@@ -88,6 +90,9 @@ pub(super) fn query(
         }
         _ => return Err(CommandError::Malformed),
     };
+    if let Response::Value(bytes) | Response::Array(bytes) = response {
+        allowance.check_reply(result.len() + bytes.len())?;
+    }
     response.encode(result);
     Ok(())
 }

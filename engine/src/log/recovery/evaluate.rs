@@ -118,6 +118,7 @@ impl Recovery {
             superseded_segments: superseded.into_iter().map(log_name).collect(),
             obsolete_files: Vec::new(),
             corrupt_files: ruins,
+            unreported_promises: self.unreported_promises(&copy),
             promise_files: self.promises,
             part: self.part,
             number: self.number,
@@ -266,6 +267,7 @@ impl Recovery {
         }
         Ok(RecoveredFiles {
             promise: copy,
+            unreported_promises: self.unreported_promises(&copy),
             promise_files: std::mem::take(&mut self.promises),
             log,
             ring: None,

@@ -204,6 +204,7 @@ impl Recovery {
         RecoveredFiles {
             promise: newest.header.promise,
             promise_files: Vec::new(),
+            unreported_promises: Vec::new(),
             log: Replayed::empty_after(0),
             ring: Some(Box::new(ring)),
             snapshots: Vec::new(),

@@ -3,7 +3,7 @@
 use synod_port::files::FileName;
 
 use super::{ReadTarget, RecoveredFiles, Recovery};
-use crate::log::promise::pair;
+use crate::log::promise::{PromiseCopy, generation_in, pair};
 use crate::log::segment::numbered_name;
 use crate::log::snapshot_files;
 
@@ -47,6 +47,20 @@ impl Recovery {
         losses.extend(ring.map(|ring| RedundancyLoss::Corrupt(ring.state.file())));
         losses.extend(self.lost_promise_copy());
         losses
+    }
+
+    /// Returns the files behind the oldest complete pair with the `highest` promise. A promise is reported only once
+    /// all older pairs are gone.
+    pub(super) fn unreported_promises(&self, highest: &PromiseCopy) -> Vec<FileName> {
+        let current = self
+            .copies
+            .iter()
+            .filter(|it| it.promised == highest.promised);
+        let generations: Vec<_> = current.map(|it| it.generation).collect();
+        let is_complete = |one: &&u64| generations.iter().filter(|it| it == one).count() == 2;
+        let oldest = generations.iter().filter(is_complete).min();
+        let is_newer = |file: &FileName| oldest.is_some_and(|it| generation_in(*file) > Some(*it));
+        self.promises.iter().copied().filter(is_newer).collect()
     }
 
     /// A crash may leave incomplete pairs, but always a complete one too, because a pair is removed

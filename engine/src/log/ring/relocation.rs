@@ -24,9 +24,7 @@ pub(super) struct Relocation {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum RelocationStatus {
     Running,
-    /// The attempt has failed before the rename, and its file is being removed.
-    Discarded,
-    /// A later step has failed, and must be repeated.
+    /// A step has failed. Before the rename, the file is removed. A later step must be repeated.
     Failed,
     Durable,
 }
@@ -36,8 +34,9 @@ impl Relocation {
     /// so that no later store needs disk space.
     pub(super) fn start(state: &RingState, disk: &mut Disk<'_>) -> Self {
         let file = numbered_name(TEMPORARY_PREFIX, state.header.number);
-        let mut ops = vec![DiskOp::Create(file)];
         let image = state.image();
+        let length = image.len() as u64;
+        let mut ops = vec![disk.order(file, length), DiskOp::Truncate { file, length }];
         let bytes = WRITE_BYTES.cap(image.len());
         let parts = (0..).step_by(bytes).zip(image.chunks(bytes));
         ops.extend(parts.map(|(offset, data)| DiskOp::Write {
@@ -76,7 +75,7 @@ impl Relocation {
             DiskOp::Rename { .. } | DiskOp::SyncDir => Some(step),
             _ => {
                 disk.remove(self.temporary);
-                return RelocationStatus::Discarded;
+                None
             }
         };
         RelocationStatus::Failed

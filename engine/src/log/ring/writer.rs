@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use synod_assert::{Limit, limit};
-use synod_port::files::{DiskError, FileName, OpId};
+use synod_port::files::{FileName, OpId};
 use synod_port::memory::{MemoryOp, fence};
 
 use super::injected;
@@ -334,7 +334,7 @@ impl RingWriter {
     fn start_relocation(&mut self, disk: &mut Disk<'_>) {
         (self.state.header.number, self.state.header.sequence) = (self.next_number, 1);
         self.next_number += 1;
-        self.fit_to_budget(disk);
+        self.fit_to_pool(disk);
         self.has_new_header = false;
         self.activity =
             Activity::Relocating(Relocation::start(&self.state, disk), self.next_commit());
@@ -361,13 +361,7 @@ impl RingWriter {
             Activity::Relocating(relocation, commit) => {
                 match relocation.on_disk(op, result, disk) {
                     RelocationStatus::Running => return,
-                    RelocationStatus::Discarded if *result == Err(DiskError::NoSpace) => {
-                        self.backoff.start(now);
-                        return self.try_smaller();
-                    }
-                    RelocationStatus::Discarded | RelocationStatus::Failed => {
-                        return self.backoff.start(now);
-                    }
+                    RelocationStatus::Failed => return self.backoff.start(now),
                     RelocationStatus::Durable => {
                         let commit = *commit;
                         self.backoff.reset();

@@ -41,7 +41,6 @@ impl Store {
     ) {
         if let Phase::Ready(open) = &mut self.phase {
             open.snapshots.begin(below, length, disk, probe);
-            open.space.polled = None;
         }
     }
 
@@ -64,7 +63,6 @@ impl Store {
         if let Phase::Ready(open) = &mut self.phase {
             let last = last.map(|id| (id, open.log.replay_start(id.below, probe)));
             open.snapshots.write_group(state, last, disk);
-            open.space.polled = None;
         }
     }
 

@@ -1,34 +1,53 @@
-//! The store's part of the [disk budget](crate::budget): it secures a room, keeps the space for that room
-//! free, and compacts the log when the rest of the budget runs out.
+//! The store's part of the [disk space](crate::budget): it sets the goals of the pool, reports the capacity that the
+//! node holds, and compacts the log when the pool can supply no further file.
 
 use super::open::OpenStore;
 use super::{Compaction, SpaceReport, StoreEvent};
-use crate::budget::{Formula, MAX_ROOM, Rooms};
+use crate::budget::{BLOCK_BYTES, Capacity, budget_for, room_of_budget, snapshot_length};
 use crate::bugs::Bug;
-use crate::contract;
 use crate::log::backoff::MAX_DELAY;
 use crate::log::disk::Disk;
 use crate::log::interface::{Log, LogNeeds};
-use crate::log::ledger::{Goals, Ledger};
-use crate::log::snapshot_files::SnapshotFiles;
+use crate::log::pool::{FileClass, FilePool, Goal, Goals};
+use crate::log::segment::number_in;
+use crate::log::snapshot_files;
 use crate::probe::Probe;
-use crate::time::Mono;
+use crate::time::{Mono, Span};
 
-/// The room that a store has secured, and what its disk offers.
+/// How long a node offers a room again that it has given up.
+/// Fixed: it only has to outlast one commit.
+const RECENT: Span = Span::from_millis(2000);
+
+/// The capacity that a store aims at, and what its disk offers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Space {
-    rooms: Rooms,
-    /// The space for `rooms.next`. A log that takes more could cost another node on the disk its room.
+    goal: Capacity,
+    /// The space for the next rise. A log that takes more could cost another node on the disk its space.
     share_bytes: u64,
+    /// The largest room that the node has recently held, and until when it offers that room again.
+    recent_room: (u64, Mono),
     /// When the disk is measured again.
-    pub(super) measure_at: Mono,
-    was_refused: bool,
-    /// The room at which a compaction has left nothing to free, although more is wanted.
-    final_room: Option<u64>,
+    measure_at: Mono,
+    /// The capacity that the node held at the last measurement, and whether the disk had refused space.
+    measured: (Capacity, bool),
     is_snapshot_due: bool,
+    report: SpaceReport,
     reported: SpaceReport,
-    /// The replica's state at the last poll that had nothing to report, unless the store has changed since.
-    pub(super) polled: Option<Compaction>,
+    /// The inputs of the last update of the goals.
+    inputs: Option<GoalInputs>,
+    /// Whether nothing is due until those inputs change.
+    is_calm: bool,
+}
+
+/// Everything that the goals of the pool depend on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct GoalInputs {
+    required: Capacity,
+    wanted: Capacity,
+    needs: LogNeeds,
+    snapshot_bytes: Option<u64>,
+    pool_version: u64,
+    share_bytes: u64,
 }
 
 /// What a compaction does next.
@@ -40,61 +59,50 @@ enum Step {
     None,
 }
 
-/// Returns the part of a limit that the ballast cannot take.
-const fn slack(formula: Formula) -> u64 {
-    3 * formula.file_bytes(1)
-}
-
 impl Space {
-    /// Adapts the room to the space that the node holds. It falls below `wanted` only if another program takes space.
-    fn secure(&mut self, wanted: u64, ledger: &Ledger) {
-        let (formula, (least, most), held) =
-            (ledger.formula, ledger.held_bytes(), &mut self.rooms.held);
-        let secured = formula
-            .room_of_budget(least)
-            .min(formula.room_of_free(ledger.ballast_bytes()));
-        *held = secured.max(*held).min(wanted);
-        if ledger.is_exhausted() {
-            *held = formula.room_of_budget(most).min(*held);
+    /// Starts with a log that needs a window of `window_bytes`.
+    pub(super) fn new(window_bytes: u64) -> Self {
+        Self {
+            goal: Capacity::new(0, window_bytes),
+            ..Self::default()
         }
-        self.final_room
-            .take_if(|room| *held >= wanted || held.abs_diff(*room) > *room / 16);
     }
 
-    /// Computes the rooms that the node can get, from the free space of its disk and beside `fixed_bytes` for a ring.
+    /// Computes the rooms that the node can get from the `free` space of its disk, beside `fixed_bytes` for a ring.
     ///
     /// All `members` may share the disk, as in a local cluster, so each offers only its share of the free space.
     /// A configured budget that the disk covers needs no such caution.
     fn measure(
         &mut self,
-        (wanted, members): (u64, u64),
+        (now, members): (Mono, u64),
         fixed_bytes: u64,
-        ledger: &Ledger,
+        pool: &FilePool,
         free: Option<u64>,
     ) {
-        let (formula, owned) = (ledger.formula, ledger.owned_bytes());
-        let disk = free.map_or(u64::MAX, |it| it.saturating_add(owned));
-        let base = owned.min(formula.budget_for(wanted) + slack(formula) + fixed_bytes);
-        let budget = ledger.budget_bytes.filter(|it| *it <= disk);
+        let (free, held) = (
+            if pool.is_refused() { Some(0) } else { free },
+            self.report.offer.held,
+        );
+        let disk = free.map_or(u64::MAX, |it| it.saturating_add(pool.owned_bytes()));
+        // Space moves between the state and the window in two steps, a fall and a rise.
+        if held.room() >= self.recent_room.0 || now >= self.recent_room.1 {
+            self.recent_room = (held.room(), now + RECENT);
+        }
+        let base = disk.min(budget_for(self.recent_room.0) + fixed_bytes);
+        // A running write may have left the free space already.
+        let most = free.map_or(u64::MAX, |it| it.saturating_add(pool.taken_bytes()));
+        let budget = pool.budget_bytes.filter(|it| *it <= most);
         self.share_bytes = budget.unwrap_or(base + (disk - base) / (members + 1));
-        // A configured budget must cover the room after a boot with larger blocks too.
-        let strictest = budget.map_or(formula, |_| Formula { block_bytes: 4096 });
-        let room_of = |bytes: u64| {
-            let room = strictest
-                .room_of_budget(bytes.saturating_sub(slack(strictest) + fixed_bytes))
-                .min(MAX_ROOM);
-            // The free space of a disk in use never stays the same.
-            room - room % (1 << room.max(1 << 10).ilog2() >> 10)
-        };
-        (self.rooms.next, self.rooms.most) = match ledger.is_refused() {
-            true => (self.rooms.held, room_of(owned.min(budget.unwrap_or(disk)))),
-            false => (room_of(self.share_bytes), room_of(budget.unwrap_or(disk))),
-        };
+        let room_of = |bytes: u64| room_of_budget(bytes.saturating_sub(fixed_bytes));
+        self.report.offer.next = room_of(self.share_bytes);
+        // The formula is an upper bound, so the files may hold more than it allows for a full disk.
+        self.report.offer.most = budget.map_or(room_of(disk).max(held.room()), room_of);
     }
 }
 
 impl OpenStore {
-    /// Updates the goals of the ledger, and returns a request or a report for the replica if one is due.
+    /// Updates the goals of the pool, and returns a request or a report for the replica if one is due.
+    #[inline]
     pub(super) fn manage_space(
         &mut self,
         now: Mono,
@@ -102,241 +110,277 @@ impl OpenStore {
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
     ) -> Option<StoreEvent> {
-        let (ledger, needs) = (disk.ledger()?, self.log.needs(disk));
-        contract!(
-            probe,
-            FilesStayWithinBudget,
-            !ledger.has_overdraft(),
-            "an allocation has exceeded the disk budget"
-        );
-        let (formula, before) = (ledger.formula, self.space.rooms.held);
-        let mut asked = compaction.wanted_room.max(compaction.required_room);
-        if !compaction.is_possible {
-            // A repair does not know the size of the state yet, so it gives no space away.
-            asked = asked.max(formula.room_of_budget(ledger.ballast_bytes()));
-        }
-        let wanted = |rooms: Rooms| asked.min(rooms.reachable()).max(compaction.required_room);
-        let is_due = now >= self.space.measure_at;
-        if !is_due {
-            self.space.secure(wanted(self.space.rooms), ledger);
-        }
-        if is_due
-            || self.space.rooms.held != before
-            || ledger.is_refused() != self.space.was_refused
-        {
-            self.space.measure(
-                (asked, compaction.members),
+        let (pool, needs) = (disk.pool()?, self.log.needs(disk));
+        let measured = (self.space.report.offer.held, pool.is_refused());
+        if now >= self.space.measure_at || self.space.measured != measured {
+            (self.space).measure(
+                (now, compaction.members),
                 needs.fixed_bytes,
-                ledger,
+                pool,
                 disk.free_disk_bytes(),
             );
-            (self.space.measure_at, self.space.was_refused) =
-                (now + MAX_DELAY, ledger.is_refused());
-            self.space.secure(wanted(self.space.rooms), ledger);
+            (self.space.measure_at, self.space.measured) = (now + MAX_DELAY, measured);
         }
-        let (wanted, room) = (wanted(self.space.rooms), self.space.rooms.held);
-        let was_exhausted = ledger.is_exhausted();
-        self.snapshots.max_length = match (room < wanted, was_exhausted) {
-            (false, _) => u64::MAX,
-            (true, false) => room,
-            (true, true) => formula.room_of_budget(ledger.held_bytes().1),
+        let inputs = GoalInputs {
+            required: compaction.required,
+            wanted: compaction.wanted,
+            needs,
+            snapshot_bytes: self.snapshots.waiting_length(),
+            pool_version: pool.version(),
+            share_bytes: self.space.share_bytes,
         };
-        let mut goals = self.goals(wanted, compaction.state_bytes, needs, ledger);
-        if probe.flip(Bug::LogTakesSnapshotSpace, false, true) {
-            (goals.reserved_bytes, goals.reserved_of_limit) = (0, 0);
+        disk.set_format(compaction.format);
+        let is_current = self.space.inputs.replace(inputs) == Some(inputs);
+        if is_current && self.space.is_calm && self.space.report == self.space.reported {
+            return None;
         }
-        disk.set_goals(goals);
-
-        let blocked = needs.blocked_bytes.unwrap_or(0);
-        let lacks_allowance =
-            needs.blocked_bytes.is_some() && disk.potential_allowance() < Some(blocked);
-        let is_waiting = needs.bytes_left.map_or(lacks_allowance, |left| left == 0);
-        let is_short = disk.ledger()?.is_exhausted() && room < wanted;
-        // The snapshots of a state that has shrunk would keep its space.
-        let is_oversized = self.snapshots.retained_bytes()
-            > formula.budget_for(wanted.max(compaction.state_bytes))
-            || self
-                .snapshots
-                .newest_id()
-                .is_some_and(|it| it.length > wanted.max(compaction.state_bytes));
-        let is_pressed =
-            is_waiting || is_oversized || (is_short && self.space.final_room.is_none());
-        let is_snapshot_stuck = self.snapshots.lacks_space(disk);
-        let is_overdrawn = is_snapshot_stuck || disk.potential_allowance().is_none();
-        if (is_pressed || is_short || is_overdrawn)
-            && self.remove_optional_files(is_overdrawn, disk)
-        {
-            return self.manage_space(now, compaction, disk, probe);
+        if !is_current || self.may_lower_window(inputs) {
+            self.set_goals(inputs, disk, probe)?;
         }
-        let step = self.compact(compaction, needs, is_pressed, disk, probe);
-        if step == Step::Snapshot {
+        if self.relieve_pressure(compaction, inputs, disk, probe)? == Step::Snapshot {
             return Some(StoreEvent::Compact);
         }
-        if step == Step::None
-            && (lacks_allowance || is_short)
-            && self.remove_optional_files(true, disk)
-        {
-            return self.manage_space(now, compaction, disk, probe);
-        }
-        let ledger = disk.ledger()?;
-        if step == Step::None && lacks_allowance {
-            // Only deletions can help now, and they need the log.
-            goals.reserved_bytes = goals
-                .reserved_bytes
-                .min(ledger.potential_free_bytes().saturating_sub(blocked));
-            goals.reserved_of_limit = goals
-                .reserved_of_limit
-                .min(ledger.unused_of_limit().saturating_sub(blocked));
-            disk.set_goals(goals);
-        }
-        if step == Step::None && is_short && !disk.ledger()?.is_removing() {
-            self.space.final_room.get_or_insert(room);
-        }
-        let is_log_stuck =
-            step == Step::None && lacks_allowance && disk.potential_allowance() < Some(blocked);
-        contract!(
-            probe,
-            FullBallastSecuresRoom,
-            was_exhausted || disk.ledger()?.ballast_bytes() < goals.ballast_bytes || room >= wanted,
-            "the ballast has reached its goal, but the room is {room} of {wanted} bytes"
-        );
-        let is_final = self.space.final_room.is_some();
-        let report = SpaceReport {
-            rooms: self.space.rooms,
-            is_growing: room < wanted && !is_short,
-            is_final,
-            is_waiting: is_waiting && step == Step::Wait,
-            is_stuck: is_log_stuck || is_snapshot_stuck,
-        };
-        (std::mem::replace(&mut self.space.reported, report) != report)
-            .then_some(StoreEvent::Space(report))
+        let reported = std::mem::replace(&mut self.space.reported, self.space.report);
+        // The log may continue after a change of the pool, so the node must poll again.
+        let has_changed = disk.pool()?.version() != inputs.pool_version;
+        (self.space.report != reported || has_changed)
+            .then_some(StoreEvent::Space(self.space.report))
     }
 
-    fn goals(&self, wanted: u64, state_bytes: u64, needs: LogNeeds, ledger: &Ledger) -> Goals {
-        let (formula, written) = (ledger.formula, self.snapshots.pending_bytes());
-        let reserved = |room| formula.free_for(room) - written.min(Formula::in_sectors(room));
-        // A state beyond the room must still be saved, so that deletions can shrink it.
-        let free = formula.free_for(wanted.max(state_bytes + wanted / 4));
-        // `secure` counts only the space that is certain, so the room would otherwise stay just short.
-        let certain = ledger.held_bytes().0 - ledger.ballast_bytes();
-        let snapshots =
-            (self.snapshots.retained_bytes()).min(certain.saturating_sub(needs.fixed_bytes));
-        // The older snapshot holds space as well, but the log must have its allowance without a removal.
-        let least =
-            free + needs.wanted_bytes.next_power_of_two() + needs.blocked_bytes.unwrap_or(0);
-        let limit = self
-            .space
-            .share_bytes
-            .max(formula.budget_for(wanted) + slack(formula));
-        Goals {
-            ballast_bytes: formula
-                .budget_for(wanted)
-                .saturating_sub(snapshots)
-                .max(least),
-            reserved_bytes: reserved(self.space.rooms.held),
-            // A replica that returns after a long time may need the largest snapshot that its disk allows.
-            reserved_of_limit: reserved(self.space.rooms.next.max(wanted)),
-            // The limit falls only as the files shrink.
-            limit_bytes: Some(limit.max(ledger.limit_bytes().min(ledger.taken_bytes() + free))),
+    /// Whether the log has come to need less than the window that it has kept from falling.
+    fn may_lower_window(&self, inputs: GoalInputs) -> bool {
+        let asked = inputs.required.join(inputs.wanted).window_bytes;
+        asked < self.space.goal.window_bytes && self.log.window_in_use() <= asked
+    }
+
+    /// Returns the files for `capacity`, and those of them that should be free.
+    fn files_for(&self, capacity: Capacity) -> (Vec<Goal>, Vec<Goal>) {
+        let (free, used) = self.log.files_for(capacity.window_bytes);
+        let snapshot = FileClass::Snapshot.goal(snapshot_length(capacity.snapshot_bytes));
+        ([&free[..], &used, &[snapshot; 2]].concat(), free)
+    }
+
+    fn holds(&self, capacity: Capacity, pool: &FilePool) -> bool {
+        pool.holds(&self.files_for(capacity).0)
+    }
+
+    /// Chooses the capacity, passes its files to the pool, and notes which capacity the node holds.
+    fn set_goals(
+        &mut self,
+        inputs: GoalInputs,
+        disk: &mut Disk<'_>,
+        probe: &mut impl Probe,
+    ) -> Option<()> {
+        let (pool, needs) = (disk.pool()?, inputs.needs);
+        let (old, most) = (self.space.goal, self.space.report.offer.most);
+        let wishes = [
+            inputs.wanted,
+            Capacity::new(inputs.snapshot_bytes.unwrap_or(0), 0),
+            Capacity::new(0, needs.blocked_window.unwrap_or(0)),
+        ];
+        let mut goal = (inputs.wanted.meet(self.space.report.offer.held)).join(inputs.required);
+        for wish in wishes {
+            let both = goal.join(wish);
+            if both.room() <= most || self.holds(both, pool) {
+                goal = both;
+            }
         }
+        if self.log.window_in_use() > goal.window_bytes {
+            goal.window_bytes = goal.window_bytes.max(old.window_bytes);
+        }
+        if goal != old {
+            (self.space.goal, self.space.report.is_final) = (goal, false);
+        }
+
+        let (mut required, mut wanted) = self.files_for(goal);
+        let (share_bytes, needed) = (
+            self.space.share_bytes,
+            budget_for(goal.room()) + needs.fixed_bytes,
+        );
+        wanted.extend(inputs.snapshot_bytes.and(required.last()));
+        // A compaction frees whole segments, so none takes more than a part of the space beyond the formula.
+        let part = (share_bytes.saturating_sub(needed) / 2).checked_ilog2();
+        let next_length = needs.next_length.min(part.map_or(0, |it| 1 << it));
+        wanted.extend((next_length >= BLOCK_BYTES).then_some(FileClass::Log.goal(next_length)));
+        if probe.flip(Bug::LogTakesSnapshotSpace, false, true) {
+            required.pop();
+        }
+        let budget = pool
+            .budget_bytes
+            .filter(|it| *it >= budget_for(goal.room()));
+        disk.set_goals(Goals {
+            window_bytes: goal.window_bytes,
+            required,
+            wanted,
+            share_bytes,
+            limit_bytes: share_bytes.max(needed).min(budget.unwrap_or(u64::MAX)),
+        });
+
+        let (pool, held) = (disk.pool()?, self.space.report.offer.held);
+        let holds = |it: &Capacity| {
+            probe.flip(
+                Bug::LogTakesSnapshotSpace,
+                self.holds(*it, pool),
+                pool.is_settled(),
+            )
+        };
+        // The replacement of a discarded file takes a moment, in which the node still counts as holding its space.
+        let unchanged = held.meet(goal);
+        let otherwise = if pool.is_settled() {
+            Capacity::default()
+        } else {
+            unchanged
+        };
+        let found = [goal, unchanged, inputs.required].into_iter().find(holds);
+        self.space.report.offer.held = found.unwrap_or(otherwise);
+        Some(())
+    }
+
+    /// Removes optional files and compacts the log, if the pool cannot supply what the node needs.
+    fn relieve_pressure(
+        &mut self,
+        compaction: Compaction,
+        GoalInputs {
+            needs, required, ..
+        }: GoalInputs,
+        disk: &mut Disk<'_>,
+        probe: &mut impl Probe,
+    ) -> Option<Step> {
+        let (pool, goal) = (disk.pool()?, self.space.goal);
+        let is_settled = pool.is_settled();
+        let is_blocked = is_settled && needs.blocked_window.is_some();
+        let is_starved = is_settled && self.snapshots.lacks_space(disk);
+        // The snapshots of a state that has shrunk would keep its space.
+        let longest = snapshot_length(goal.room().max(compaction.state_bytes));
+        let is_oversized = |file| pool.file(file).is_some_and(|it| it.extent > longest);
+        let is_over_limit = pool.is_over_limit();
+        let is_pressed = is_blocked || (is_settled && is_over_limit);
+        let has_oversized = self.snapshots.retained().any(is_oversized);
+        let is_due =
+            is_pressed || has_oversized || needs.has_garbage || (is_settled && needs.is_short);
+        let is_held = self.space.report.offer.held.covers(required);
+        self.space.is_calm = !(is_due || is_starved || self.space.is_snapshot_due)
+            && goal.window_bytes <= required.join(compaction.wanted).window_bytes;
+
+        let step = if (is_blocked || is_over_limit || is_starved || has_oversized)
+            && self.remove_optional_files(disk)
+        {
+            Step::Wait
+        } else if is_starved {
+            self.make_space_for_snapshot(compaction, disk)
+        } else if compaction.is_running || needs.is_copying {
+            Step::Wait
+        } else if !compaction.is_possible || !(is_due || self.space.is_snapshot_due) {
+            Step::None
+        } else {
+            self.compact(compaction, (needs, is_pressed, has_oversized), disk, probe)
+        };
+        let report = &mut self.space.report;
+        report.is_final = !is_held && (report.is_final || (is_settled && step == Step::None));
+        report.is_waiting = is_blocked && step != Step::None;
+        report.is_stuck = (is_blocked || is_starved) && step == Step::None;
+        Some(step)
     }
 
     /// Removes the files that the node can do without. Returns whether there were any.
-    ///
-    /// A peer must start its download again if its snapshot goes, so that happens only as a last resort.
-    fn remove_optional_files(&mut self, is_last_resort: bool, disk: &mut Disk<'_>) -> bool {
+    fn remove_optional_files(&mut self, disk: &mut Disk<'_>) -> bool {
         let count = |it: &Self| {
-            let files = it
-                .snapshots
-                .files()
-                .chain(it.partial_snapshot.file())
-                .count();
-            (files + it.corrupt_files.len(), it.log.start())
+            let files = it.snapshots.files().chain(it.partial_snapshot.file());
+            (files.count() + it.corrupt_files.len(), it.log.start())
         };
         let before = count(self);
         self.partial_snapshot.remove(disk);
         // A newer snapshot may have been unreadable only briefly, and may be the only copy of the state.
-        for file in self
-            .corrupt_files
-            .extract_if(.., |file| self.snapshots.supersedes(*file))
-        {
+        for file in (self.corrupt_files).extract_if(.., |file| self.snapshots.supersedes(*file)) {
             disk.remove(file);
         }
         if let Some(base) = self.snapshots.keep_newest_only(disk) {
             self.log.trim(base, disk);
         }
-        if is_last_resort && count(self) == before {
-            self.snapshots.release_fetched(|_| true, disk);
-        }
         count(self) != before
     }
 
-    /// Takes the next step of a compaction, if one is due. A store that `is_pressed` frees all that it can.
+    /// Removes the snapshots that peers fetch, who must then start again. Returns whether there were any.
+    fn remove_fetched_snapshots(&mut self, disk: &mut Disk<'_>) -> bool {
+        let before = self.snapshots.files().count();
+        self.snapshots.release_fetched(|_| true, disk);
+        self.snapshots.files().count() < before
+    }
+
+    /// Handles a snapshot that finds no file, although all optional files are gone.
+    fn make_space_for_snapshot(&mut self, compaction: Compaction, disk: &mut Disk<'_>) -> Step {
+        if self.remove_fetched_snapshots(disk) {
+            return Step::Wait;
+        }
+        // One snapshot stays. A corrupt one may have been unreadable only briefly, and may be the only copy of a
+        // peer's state, so the oldest goes. One or two members have every value in their logs, and cannot repair.
+        let is_snapshot = |file: &_| number_in(*file, snapshot_files::PREFIX).is_some();
+        let mut files: Vec<_> = self
+            .corrupt_files
+            .iter()
+            .copied()
+            .filter(is_snapshot)
+            .collect();
+        files.extend(self.snapshots.retained());
+        if compaction.members > 2 || self.repair.is_some() {
+            files.sort_unstable();
+        }
+        if let [first, _, ..] = files[..] {
+            self.corrupt_files.retain(|it| *it != first);
+            self.snapshots.discard_corrupt(first);
+            disk.remove(first);
+            return Step::Wait;
+        }
+        // Deletions may have made the state smaller than the snapshot that does not fit.
+        let length = snapshot_length(compaction.state_bytes);
+        let fits = disk.pool().is_some_and(|it| it.offers_snapshot(length));
+        match fits
+            && compaction.is_possible
+            && self.snapshots.pending_below() != Some(compaction.applied_below)
+        {
+            true => Step::Snapshot,
+            false => Step::None,
+        }
+    }
+
+    /// Takes the next step of a compaction. A store that `is_pressed` frees all that it can.
     fn compact(
         &mut self,
         compaction: Compaction,
-        needs: LogNeeds,
-        is_pressed: bool,
+        (needs, is_pressed, has_oversized): (LogNeeds, bool, bool),
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
     ) -> Step {
-        let Some(ledger) = disk.ledger() else {
-            return Step::None;
-        };
-        let snapshot_bytes = SnapshotFiles::space_for(compaction.state_bytes, disk);
-        let is_possible =
-            compaction.is_possible && self.snapshots.has_space_for(compaction.state_bytes, disk);
-        if needs.is_copying || (compaction.is_running && !self.snapshots.lacks_space(disk)) {
-            return Step::Wait;
-        } else if compaction.is_running {
-            // Deletions may have made the state smaller than the snapshot that does not fit.
-            let is_other = self.snapshots.pending_below() != Some(compaction.applied_below);
-            return if is_possible && is_other {
-                Step::Snapshot
-            } else {
-                Step::None
-            };
-        } else if !is_possible {
-            return Step::None;
-        } else if std::mem::take(&mut self.space.is_snapshot_due) {
-            return Step::Snapshot;
-        }
-        // A compaction is due at the latest when the log is larger than its allowance.
-        let is_limited = ledger.potential_allowance() < Some(ledger.taken_bytes());
-        if !(is_pressed || needs.has_garbage || is_limited || needs.bytes_left.is_some()) {
-            return Step::None;
-        }
-        let usage = self
-            .log
-            .usage(self.snapshots.newest().1, compaction.applied_below);
-        let copy_bytes = usage.copy_bytes.filter(|_| is_pressed || needs.has_garbage);
-        let copy_bytes =
-            copy_bytes.filter(|bytes| bytes + snapshot_bytes <= ledger.potential_free_bytes());
-        if let Some(bytes) =
-            copy_bytes.filter(|_| probe.flip(Bug::OverruledVotesPileUp, true, false))
+        let below = compaction.applied_below;
+        let was_copied = std::mem::take(&mut self.space.is_snapshot_due);
+        let may_copy = !was_copied && (is_pressed || needs.has_garbage);
+        if probe.flip(Bug::OverruledVotesPileUp, may_copy, false)
+            && self.log.copy_open_records(below, disk, probe)
         {
-            if bytes + snapshot_bytes <= ledger.free_bytes() {
-                self.space.is_snapshot_due = true;
-                self.log.forget_garbage();
-                self.log.copy_open_records(disk, probe);
-            }
+            self.space.is_snapshot_due = true;
             return Step::Wait;
         }
-        let is_due = if is_pressed {
-            let has_shrunk = snapshot_bytes < self.snapshots.newest().0;
-            usage.freed_by_snapshot > 0
-                || (has_shrunk
-                    && self.snapshots.newest_id().map(|it| it.below)
-                        < Some(compaction.applied_below))
+        // A snapshot moves the state into a file of the right length.
+        let length = snapshot_length(self.space.goal.snapshot_bytes.max(compaction.state_bytes));
+        let is_misfit = disk.pool().is_some_and(|pool| {
+            let newest = self
+                .snapshots
+                .retained()
+                .next_back()
+                .and_then(|it| pool.file(it));
+            newest.is_some_and(|it| has_oversized || (is_pressed && it.extent != length))
+                && (has_oversized || pool.offers_snapshot(length))
+        });
+        let gains = self
+            .log
+            .gains_from_snapshot(self.snapshots.newest(), below, disk);
+        if was_copied || needs.has_garbage || is_misfit || gains {
+            self.log.forget_garbage();
+            Step::Snapshot
+        } else if is_pressed && self.remove_fetched_snapshots(disk) {
+            Step::Wait
         } else {
-            // The log continues into the rest of its space while the snapshot is written.
-            let left = needs.bytes_left.or(ledger.potential_allowance());
-            usage.freed_by_snapshot > left.unwrap_or(0)
-        };
-        if !is_due && !needs.has_garbage {
-            return Step::None;
+            Step::None
         }
-        self.log.forget_garbage();
-        Step::Snapshot
     }
 }

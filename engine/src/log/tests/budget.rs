@@ -1,72 +1,61 @@
-//! Tests of the disk budget in the store.
-
-use proptest::prelude::*;
-use synod_port::files::DiskOp;
+//! Tests of the store on a pool of files.
 
 use super::host::{Host, config, formatted};
-use crate::budget::Formula;
 use crate::command::Value;
 use crate::ids::Slot;
-use crate::io::Outputs;
 use crate::log::LogMedium;
-use crate::log::disk::{Disk, DiskState};
-use crate::log::ledger::Ledger;
 use crate::log::open_records::OpenRecords;
-use crate::log::segment::log_name;
+use crate::log::sector::REUSED_SEGMENT_MAGIC;
 use crate::probe::FullProbe;
 use crate::record::Record;
 use crate::tests::{ballot, vote_record};
 
-const BUDGET_BYTES: u64 = 128 << 10;
+const BUDGET_BYTES: u64 = 256 << 10;
 
 fn host(budget_bytes: Option<u64>, seed: u64) -> Host<FullProbe> {
     let disk = formatted(&config(), LogMedium::Files);
-    let mut host = Host::with_ledger(budget_bytes, config(), disk, seed, FullProbe::default());
+    let mut host = Host::with_pool(budget_bytes, config(), disk, seed, FullProbe::default());
     host.run_until_idle();
     host
 }
 
-fn bytes_in(host: &Host<FullProbe>, prefix: &str) -> u64 {
-    let files = host.disk.image().into_iter();
-    let files = files.filter(|(name, _)| name.as_str().starts_with(prefix));
-    files.map(|(_, bytes)| bytes.len() as u64).sum()
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(8))]
-    #[test]
-    fn log_of_many_budgets_is_written_within_one(seed: u64) {
-        let mut host = host(Some(BUDGET_BYTES), seed);
-        for _ in 0..300 {
-            // A learned value, which needs no commit record.
-            host.append(1500);
-            while !host.idle() || host.reported_compaction {
-                if std::mem::take(&mut host.reported_compaction) {
-                    host.save();
-                }
-                host.complete();
-                prop_assert!(bytes_in(&host, "") <= BUDGET_BYTES);
-            }
+/// Completes all operations, and takes the snapshots that the store asks for.
+fn settle(host: &mut Host<FullProbe>) {
+    for _ in 0..2000 {
+        if host.idle() && !host.reported_compaction {
+            return;
         }
-        prop_assert_eq!(host.acked, 300);
+        if std::mem::take(&mut host.reported_compaction) {
+            host.save();
+        }
+        host.complete();
+        let bytes: usize = host.disk.image().into_iter().map(|it| it.1.len()).sum();
+        assert!(bytes as u64 <= BUDGET_BYTES, "{bytes}");
     }
+    panic!("the store did not become idle");
 }
 
+/// The host compares each recovery with the records that were appended.
 #[test]
-fn ballast_holds_the_space_for_two_boots() {
-    let formula = Formula { block_bytes: 512 };
-    assert!(bytes_in(&host(None, 0), "reserve-") >= formula.boot_bytes());
-}
-
-#[test]
-fn allocation_beyond_a_configured_budget_is_an_overdraft() {
-    let ledger = Ledger::new(Formula { block_bytes: 512 }, Some(BUDGET_BYTES));
-    let (mut ops, mut out) = (DiskState::with_ledger(ledger), Outputs::new());
-    let (mut disk, file) = (Disk::new(&mut ops, &mut out), log_name(1));
-    disk.submit(DiskOp::Create(file));
-    for (length, is_overdraft) in [(BUDGET_BYTES / 2, false), (BUDGET_BYTES, true)] {
-        disk.submit(DiskOp::Truncate { file, length });
-        assert_eq!(disk.ledger().map(Ledger::has_overdraft), Some(is_overdraft));
+fn reused_segments_stay_within_the_budget_and_show_no_old_record() {
+    for seed in 0..4 {
+        let (mut host, mut reused) = (host(Some(BUDGET_BYTES), seed), 0);
+        for count in 1..400 {
+            // A learned value, and then its commit record.
+            host.append([1, 1500][count % 2]);
+            if count % 100 == 0 {
+                let files = host.disk.image().into_iter();
+                reused += files
+                    .filter(|it| it.1.get(4..8) == Some(REUSED_SEGMENT_MAGIC))
+                    .count();
+                host.restart(true);
+                host.run_until_idle();
+                assert_eq!((host.halted, host.last.lost), (None, None));
+            }
+            settle(&mut host);
+        }
+        assert_eq!(host.acked, 99);
+        assert!(reused > 0);
     }
 }
 

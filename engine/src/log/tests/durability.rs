@@ -80,7 +80,7 @@ fn longer_segments_of_an_earlier_configuration_are_read_in_full() {
 fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
     for restarts in [true, false] {
         let disk = FakeDisk::with(store::format(&config()));
-        let mut host = Host::with_ledger(None, config(), disk, 7, FullProbe::new(None));
+        let mut host = Host::with_pool(None, config(), disk, 7, FullProbe::new(None));
         let mut most = 0;
         for _ in 0..60 {
             host.run_until_idle();

@@ -7,15 +7,16 @@ use proptest::prelude::*;
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 
-use crate::budget::Formula;
+use crate::budget::Capacity;
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::{Config, SECTOR};
 use crate::ids::{Ballot, ClusterId, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Output, Outputs, Sink};
+use crate::log::FileFormat;
 use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::{FakeDisk, TestRng};
-use crate::log::ledger::Ledger;
+use crate::log::pool::FilePool;
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::log::store::{self, Compaction, Store, StoreEvent};
 use crate::log::{LogMedium, RingSize};
@@ -75,6 +76,10 @@ struct HostSink {
 impl Sink for HostSink {
     fn push(&mut self, output: Output) {
         self.outputs.push(output);
+    }
+
+    fn has_late_writes(&self) -> bool {
+        false
     }
 
     fn supports_memory(&self) -> bool {
@@ -138,19 +143,16 @@ impl<P: Probe> Host<P> {
         Self::on(DiskState::default(), config, disk, seed, probe)
     }
 
-    /// Returns a store whose operations pass through a ledger, as a node's do.
-    pub(super) fn with_ledger(
+    /// Returns a store whose operations pass through a pool, as a node's do.
+    pub(super) fn with_pool(
         budget_bytes: Option<u64>,
         config: Config,
         disk: FakeDisk,
         seed: u64,
         probe: P,
     ) -> Self {
-        let formula = Formula {
-            block_bytes: config.block_bytes.into(),
-        };
         Self::on(
-            DiskState::with_ledger(Ledger::new(formula, budget_bytes)),
+            DiskState::with_pool(FilePool::new(budget_bytes)),
             config,
             disk,
             seed,
@@ -232,9 +234,10 @@ impl<P: Probe> Host<P> {
                 applied_below: self.end(),
                 is_running: self.store.is_saving_snapshot() || self.reported_compaction,
                 is_possible: true,
-                state_bytes: 0,
-                required_room: 0,
-                wanted_room: 0,
+                state_bytes: some_snapshot(self.end()).state.len() as u64,
+                required: Capacity::new(48_000, 2000),
+                wanted: Capacity::default(),
+                format: FileFormat::Version5,
                 members: 1,
             };
             let mut out = HostSink::default();
@@ -442,7 +445,7 @@ impl<P: Probe> Host<P> {
     /// Requests a snapshot that covers all appended records.
     pub(super) fn save(&mut self) {
         let below = self.end();
-        if self.ready && (below > self.saving || self.ops.ledger().is_some()) {
+        if self.ready && (below > self.saving || self.ops.pool().is_some()) {
             self.saving = below;
             self.write_snapshot(some_snapshot(below));
         }
@@ -479,11 +482,8 @@ impl<P: Probe> Host<P> {
         let sectors = 8 << self.dice.below(4);
         self.config.segment_bytes = sectors * SECTOR as u32;
         let mut out = HostSink::default();
-        let ledger = self
-            .ops
-            .ledger()
-            .map(|it| Ledger::new(it.formula, it.budget_bytes));
-        self.ops = ledger.map(DiskState::with_ledger).unwrap_or_default();
+        let pool = self.ops.pool().map(|it| FilePool::new(it.budget_bytes));
+        self.ops = pool.map(DiskState::with_pool).unwrap_or_default();
         self.ready = false;
         let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
         self.store = store.with_salt(SALT);

@@ -283,7 +283,7 @@ fn ring_grows_for_a_record_that_no_snapshot_makes_room_for() {
 #[test]
 fn ring_that_cannot_grow_stays_in_use_and_grows_later() {
     let disk = formatted(&config(), ring_of(4));
-    let mut host = Host::with_ledger(None, config(), disk, 0, FullProbe::new(None));
+    let mut host = Host::with_pool(None, config(), disk, 0, FullProbe::new(None));
     host.run_until_idle();
     host.disk.full = true;
     host.append(200_000);

@@ -7,14 +7,13 @@ use synod_assert::limit;
 
 use super::LogWriter;
 use super::prepare::Replacement;
-use crate::budget::Formula;
+use crate::budget::{BLOCK_BYTES, segment_length};
 use crate::codec::record;
 use crate::config::SECTOR;
-use crate::ids::Slot;
 use crate::log::disk::Disk;
-use crate::log::interface::{LogNeeds, LogUsage};
+use crate::log::interface::LogNeeds;
+use crate::log::sector::PAYLOAD_BYTES;
 use crate::log::segment::VALUE_MAX;
-use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -22,7 +21,90 @@ use crate::record::Record;
 /// Fixed: the limit that it is the default of varies.
 const MAX_SUPERSEDED_SEGMENTS: u64 = 8;
 
+/// The bytes of records that the free files can take in a crash loop. See [`budget`](crate::budget).
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct CopyLimits {
+    open_bytes: u64,
+    group_bytes: u64,
+}
+
+impl CopyLimits {
+    #[inline]
+    pub(super) fn of(disk: &Disk<'_>) -> Self {
+        let unlimited = Self {
+            open_bytes: u64::MAX,
+            group_bytes: u64::MAX,
+        };
+        (disk.pool()).map_or(unlimited, |it| {
+            Self::with(it.log_lengths(), it.window_bytes())
+        })
+    }
+
+    /// Returns the limits with free files of these `lengths`, longest first. A file counts only as far as a
+    /// window of `window_bytes` requires it, because the pool may give up the rest.
+    #[inline]
+    fn with(lengths: &[u64], window_bytes: u64) -> Self {
+        match *lengths {
+            [_, copy, group, _, empty, ..] if empty >= BLOCK_BYTES => Self {
+                open_bytes: payload_bytes(copy.min(segment_length(2 * window_bytes))),
+                group_bytes: payload_bytes(group.min(segment_length(window_bytes))),
+            },
+            _ => Self::default(),
+        }
+    }
+}
+
+/// Returns the smallest window whose files can copy `open_bytes` of records, and a group of `group_bytes`.
+fn window_for(open_bytes: u64, group_bytes: u64) -> u64 {
+    let least = |bytes| payload_bytes(segment_length(bytes) - BLOCK_BYTES) + 1;
+    least(open_bytes).div_ceil(2).max(least(group_bytes))
+}
+
+/// The inverse of [`segment_length`].
+const fn payload_bytes(length: u64) -> u64 {
+    (length / BLOCK_BYTES).saturating_sub(1) * (BLOCK_BYTES / SECTOR as u64) * PAYLOAD_BYTES as u64
+}
+
 impl LogWriter {
+    /// Whether the free files could copy the log with `record`, in a group that has `group_bytes` so far.
+    #[inline]
+    pub(super) fn may_add(&self, record: &Record, group_bytes: usize, limits: CopyLimits) -> bool {
+        let bytes = record::encoded_len(record) as u64;
+        let is_open = matches!(record, Record::Vote { .. } | Record::Learned { .. });
+        group_bytes as u64 + bytes <= limits.group_bytes
+            && self.open.bytes() + u64::from(is_open) * bytes <= limits.open_bytes
+    }
+
+    /// Returns the length of the free file that suits the next segment best, if the others can copy its first record.
+    pub(super) fn spare_length(&self, disk: &Disk<'_>) -> Option<u64> {
+        let (least, configured) = (self.least_length(), u64::from(self.sectors) * SECTOR as u64);
+        let Some(pool) = disk.pool() else {
+            return Some(least.max(configured));
+        };
+        let (lengths, present) = (pool.log_lengths(), CopyLimits::of(disk));
+        let can_go = |at: &usize| {
+            let left = CopyLimits::with(
+                &[&lengths[..*at], &lengths[*at + 1..]].concat(),
+                pool.window_bytes(),
+            );
+            // A file that the window needs goes only if the next record could not be written otherwise.
+            let (open, group) = (left.open_bytes, left.group_bytes);
+            let is_needless =
+                group > 0 && (open, group) == (present.open_bytes, present.group_bytes);
+            is_needless || (self.queue.front()).is_some_and(|next| self.may_add(next, 0, left))
+        };
+        let usable = (0..lengths.len()).filter(|at| lengths[*at] >= least);
+        let usable = usable.filter(can_go).map(|at| lengths[at]);
+        usable.min_by_key(|it| (*it > configured, it.abs_diff(configured)))
+    }
+
+    pub(crate) fn window_in_use(&self) -> u64 {
+        match self.queue.is_empty() {
+            true => window_for(self.open.bytes(), self.last_group_bytes),
+            false => u64::MAX,
+        }
+    }
+
     pub(super) fn block_bytes(&self) -> u64 {
         u64::from(self.alignment.first_group_sector()) * SECTOR as u64
     }
@@ -60,50 +142,46 @@ impl LogWriter {
             64..=4096
         );
         let superseded = self.superseded_bytes.saturating_sub(self.open.bytes());
+        let blocked_window = self.is_blocked.then(|| {
+            let next = self.queue.front().map_or(0, record::encoded_len) as u64;
+            window_for(self.open.bytes() + next, next)
+        });
+        // Segments double as the log grows.
+        let length =
+            segment_bytes.min((2 * self.logged_bytes).max(BLOCK_BYTES).next_power_of_two());
+        let least = match self.overflow_bytes {
+            0 => self.block_bytes() + SECTOR as u64,
+            bytes => segment_length(bytes),
+        };
         LogNeeds {
-            // A segment takes half of the allowance, and segments double as the log grows.
-            wanted_bytes: 4 * segment_bytes.min(2 * self.logged_bytes),
-            blocked_bytes: self.blocked_bytes,
+            next_length: length.max(least).next_multiple_of(BLOCK_BYTES),
+            blocked_window,
+            is_short: self.lacks_file,
             fixed_bytes: 0,
-            bytes_left: None,
             has_garbage: self.has_too_many_segments || tolerated.is_exceeded_by(superseded),
             is_copying: self.copies_from.is_some(),
         }
     }
 
-    pub(crate) fn usage(&self, base: LogPosition, below: Slot) -> LogUsage {
-        let start = self.replay_start(below, &mut ()).segment;
-        let (mut freed, mut kept) = (
-            0,
-            self.spare.map_or(0, |it| u64::from(it.end) * SECTOR as u64),
-        );
-        for extent in self
-            .segments
-            .iter()
-            .filter(|it| it.start.segment >= base.segment)
-        {
-            *(if extent.start.segment < start {
-                &mut freed
-            } else {
-                &mut kept
-            }) += extent.bytes;
-        }
-        let formula = Formula {
-            block_bytes: self.block_bytes(),
+    /// Starts a copy, unless nothing has changed since the last one, or a boot could not copy it in turn.
+    pub(crate) fn copy_open_records<P: Probe>(
+        &mut self,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> bool {
+        let lengths = disk
+            .pool()
+            .map_or(&[u64::MAX; 4][..], |it| it.log_lengths());
+        let [longest, second, _, _, ..] = *lengths else {
+            return false;
         };
-        let overhead = formula.segment_overhead() * (1 + self.open.bytes() / VALUE_MAX as u64);
-        let copy = Formula::in_sectors(self.open.bytes()) + overhead;
-        // A boot adds a segment to a log that has just been copied.
-        let is_worthwhile = kept > copy + formula.segment_overhead();
-        LogUsage {
-            freed_by_snapshot: freed,
-            copy_bytes: is_worthwhile.then_some(copy),
+        let state = Some((self.logged_bytes, longest));
+        if self.last_copy == state || segment_length(self.open.bytes()) > second {
+            return false;
         }
-    }
-
-    pub(crate) fn copy_open_records<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        self.copies_from = Some(self.number);
+        (self.last_copy, self.copies_from) = (state, Some(self.number));
         self.start_next_group(disk, probe);
+        true
     }
 
     /// Starts to prepare a segment with as many of the remaining open records as a group holds.
@@ -130,11 +208,13 @@ impl LogWriter {
         (self.has_too_many_segments, self.superseded_bytes) = (false, 0);
     }
 
-    /// Continues if the log has waited for an allowance that it now has.
+    /// Continues if the log has waited for free files.
     #[inline]
     pub(crate) fn resume<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.blocked_bytes.is_some() && disk.allowance() >= self.blocked_bytes {
+        if self.is_blocked {
             self.start_next_group(disk, probe);
+        } else if self.lacks_file && self.replacement.is_none() {
+            self.prepare_spare(disk, probe);
         }
     }
 }

@@ -37,7 +37,11 @@ pub(super) fn batch_acked_after_first_record<P: Probe>(
     place: WritePosition,
     probe: &mut P,
 ) -> Withheld {
-    if !probe.flip(Bug::BatchAckedAfterFirstRecord, false, data.len() > SECTOR) {
+    let has_more = || {
+        data.get(SECTOR..2 * SECTOR)
+            .is_some_and(|it| !sector::is_zero(it))
+    };
+    if !probe.flip_with(Bug::BatchAckedAfterFirstRecord, false, has_more) {
         return Withheld(None);
     }
     let offset = u64::from(place.sector + 1) * SECTOR as u64;

@@ -17,7 +17,7 @@ impl LogWriter {
         contract!(
             probe,
             QueuedRecordsMakeProgress,
-            !has_work || is_busy || self.blocked_bytes.is_some() || self.backoff.until().is_some(),
+            !has_work || is_busy || self.is_blocked || self.backoff.until().is_some(),
             "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
@@ -35,7 +35,7 @@ impl LogWriter {
     /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let used = self.segments.iter().map(|extent| extent.start.segment);
-        let preparing = self.preparing.iter().map(|making| making.number);
+        let preparing = self.preparing.iter().map(|making| making.header.number);
         let next = self.spare.iter().map(|spare| spare.file);
         let temporary = preparing.clone().map(tmp_name);
         let next = next.chain(temporary);
@@ -79,7 +79,7 @@ mod tests {
     #[should_panic(expected = "contract SpareSegmentIsNewer")]
     fn spare_older_than_the_active_segment_fails_an_assertion() {
         check_after(|writer| {
-            writer.push_segment(5, 8);
+            writer.push_segment(5);
             writer.spare = Some(WritePosition {
                 segment: 4,
                 file: log_name(4),

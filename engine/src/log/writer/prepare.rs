@@ -10,7 +10,9 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::contract::OrNothing;
 use crate::ids::Lsn;
+use crate::log::FileFormat;
 use crate::log::disk::{Disk, DiskResult, Script};
+use crate::log::pool::OldContent;
 use crate::log::sector;
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, preparation_ops, tmp_name};
 use crate::probe::Probe;
@@ -20,15 +22,16 @@ use crate::probe::Probe;
 /// fill its disk. The second snapshot removes the segments.
 const MAX_EARLY_SEGMENTS: Limit<usize> = limit!("early-segments", 8, 1..=4);
 
-/// The length of a new node's first segment, which is written before any space is secured.
-/// Fixed: short runs reach it.
-const FIRST_SEGMENT_BYTES: u64 = 64 << 10;
+/// The longest segment, whatever the length of its file.
+/// Fixed: it is part of a stored format.
+const MAX_SECTORS: u64 = 1 << 18;
 
 /// A segment that is being prepared.
 #[derive(Clone, Debug)]
 pub(super) struct SegmentPreparation {
-    pub(super) number: u64,
-    sectors: u32,
+    pub(super) header: SegmentHeader,
+    /// Whether the script only gets the file, on whose length and content the rest depends.
+    is_creating: bool,
     pub(super) script: Script,
     /// The step with which a failed script continues after the backoff.
     pub(super) retry_step: usize,
@@ -81,7 +84,7 @@ impl LogWriter {
             disk.remove(spare.file);
         }
         self.abandon_preparation(disk);
-        self.prepare_segment(disk, probe);
+        self.prepare_replacement(disk, probe);
     }
 
     /// Handles a failure at `step` of a preparation. The caller starts the backoff.
@@ -113,22 +116,29 @@ impl LogWriter {
     pub(super) fn abandon_preparation(&mut self, disk: &mut Disk<'_>) {
         self.backoff.cancel();
         if let Some(making) = self.preparing.take() {
-            let files = [tmp_name(making.number), log_name(making.number)];
+            let files = [tmp_name, log_name].map(|name| name(making.header.number));
             disk.abandon(&making.script, files);
         }
     }
 
-    /// Starts to prepare the next segment, if none is on its way and the allowance covers it.
+    /// Starts to prepare the next segment, if none is on its way and the pool has a file for it.
     pub(super) fn prepare_spare<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.lacks_spare() && disk.allowance() >= Some(self.least_segment_bytes()) {
-            self.prepare_segment(disk, probe);
+        if self.lacks_spare() {
+            let length = self.spare_length(disk);
+            self.lacks_file = length.is_none();
+            length.inspect(|length| self.prepare_segment(*length, disk, probe));
         }
     }
 
     /// Like [`prepare_spare`](Self::prepare_spare), for a log that cannot continue without the segment.
     pub(super) fn await_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         self.prepare_spare(disk, probe);
-        self.blocked_bytes = self.lacks_spare().then(|| self.least_segment_bytes());
+        self.is_blocked = self.lacks_spare();
+    }
+
+    /// Starts to prepare the segment of `Self::replacement`, in the shortest file that holds it.
+    pub(super) fn prepare_replacement<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        self.prepare_segment(self.least_length(), disk, probe);
     }
 
     const fn lacks_spare(&self) -> bool {
@@ -136,21 +146,17 @@ impl LogWriter {
     }
 
     /// Returns the length of a segment that holds the payload of the replacement, or else the next record.
-    fn least_sectors(&self) -> u32 {
+    pub(super) fn least_length(&self) -> u64 {
         let bytes = match &self.replacement {
             Some(replacement) => replacement.payload.len(),
             None => self.queue.front().map_or(0, record::encoded_len),
         };
-        (self.alignment.first_group_sector() + sector::sectors_for(bytes).max(1))
-            .next_multiple_of(8)
+        let sectors = self.alignment.first_group_sector() + sector::sectors_for(bytes).max(1);
+        u64::from(sectors.next_multiple_of(8)) * SECTOR as u64
     }
 
-    /// Returns the disk space of such a segment and its name.
-    fn least_segment_bytes(&self) -> u64 {
-        u64::from(self.least_sectors() + 1) * SECTOR as u64
-    }
-
-    pub(super) fn prepare_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+    /// Orders a file of at least `length` for the next segment.
+    fn prepare_segment<P: Probe>(&mut self, length: u64, disk: &mut Disk<'_>, probe: &mut P) {
         contract!(
             probe,
             OneSegmentIsPreparedAtATime,
@@ -160,23 +166,6 @@ impl LogWriter {
         );
         let number = self.number;
         self.number += 1;
-        // A compaction frees whole segments, so no segment takes more than half of the allowance.
-        let is_copy = self.replacement.as_ref().is_some_and(|it| it.is_copy);
-        let mut share = disk.allowance().filter(|_| !is_copy).unwrap_or(0) / 2;
-        if let Some(ledger) = disk
-            .ledger()
-            .filter(|it| number == 1 && !it.has_lacked_space())
-        {
-            share = FIRST_SEGMENT_BYTES.min(ledger.unused_of_limit() / 16);
-        }
-        let share = share / SECTOR as u64;
-        let sectors = share.min(self.sectors.into()) as u32 / 8 * 8;
-        let (cut, payload) = self
-            .replacement
-            .as_ref()
-            .map_or((NO_CUT, [].as_slice()), |rescue| {
-                (rescue.cut, &rescue.payload)
-            });
         // A rescue voids all groups after the last synced one, so it continues from that group's
         // segment.
         let previous = match self.replacement {
@@ -188,18 +177,48 @@ impl LogWriter {
             number,
             first: self.group,
             synced: self.synced,
-            cut,
-            sectors: sectors.max(self.least_sectors()),
+            cut: self.replacement.as_ref().map_or(NO_CUT, |it| it.cut),
+            sectors: sectors_in(length),
             alignment: self.alignment,
             previous,
             provisional_since: self.provisional_since,
+            reused_from: 0,
         };
+        self.lacks_file = false;
         self.preparing = Some(SegmentPreparation {
-            number,
-            sectors: header.sectors,
-            script: Script::start(preparation_ops(&header, payload, probe), disk),
+            header,
+            is_creating: true,
+            script: Script::start(vec![disk.order(tmp_name(number), length)], disk),
             retry_step: 0,
         });
+    }
+
+    /// Starts to write the segment into the file that it has got, unless that is done. Returns whether it does so.
+    pub(super) fn fill_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) -> bool {
+        let Some(preparing) = self.preparing.as_mut().filter(|it| it.is_creating) else {
+            return false;
+        };
+        let header = &mut preparing.header;
+        let file = disk.pool().map(|it| it.file(tmp_name(header.number)));
+        let (length, content) = match file {
+            Some(file) => file.map(|it| (it.length, it.content)).unwrap_or_default(),
+            None => (0, OldContent::Zeros),
+        };
+        header.sectors = header.sectors.max(sectors_in(length));
+        let dirty_from = match content {
+            OldContent::Zeros => header.sectors,
+            OldContent::Segment { number, sectors }
+                if sectors > 0 && disk.format() == FileFormat::Version5 =>
+            {
+                header.reused_from = number;
+                sectors
+            }
+            OldContent::Segment { .. } | OldContent::Unknown => 0,
+        };
+        let payload = self.replacement.as_ref().map_or(&[][..], |it| &it.payload);
+        let ops = preparation_ops(header, payload, dirty_from, probe);
+        (preparing.script, preparing.is_creating) = (Script::start(ops, disk), false);
+        true
     }
 
     pub(super) fn on_prepared<P: Probe>(
@@ -207,9 +226,9 @@ impl LogWriter {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<WriterEvent> {
-        let SegmentPreparation {
+        let SegmentHeader {
             number, sectors, ..
-        } = self.preparing.take()?;
+        } = self.preparing.take()?.header;
         self.backoff.reset();
         let place = WritePosition {
             segment: number,
@@ -235,7 +254,7 @@ impl LogWriter {
             sector: self.sector_after(place.sector, &rescue.payload),
             ..place
         });
-        self.push_segment(number, sectors);
+        self.push_segment(number);
         if let Some(extent) = self.segments.last_mut() {
             extent.started_early = !rescue.is_copy;
             for record in record::records(&rescue.payload).map_while(Result::ok) {
@@ -249,6 +268,7 @@ impl LogWriter {
             !rescue.is_copy && MAX_EARLY_SEGMENTS.is_exceeded_by(early.count());
         let has_group = !rescue.payload.is_empty();
         self.has_unreported_segment |= has_group;
+        self.last_group_bytes = rescue.payload.len() as u64;
         if has_group {
             self.synced = self.group;
             self.group += 1;
@@ -261,6 +281,11 @@ impl LogWriter {
                 .map_or(WriterEvent::Opened, WriterEvent::Durable),
         )
     }
+}
+
+/// Returns the length of the segment in a file of `length` bytes.
+fn sectors_in(length: u64) -> u32 {
+    (length / SECTOR as u64).min(MAX_SECTORS) as u32 / 8 * 8
 }
 
 #[cfg(test)]
@@ -304,6 +329,7 @@ pub(super) mod tests {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        LogWriter::open(start(), &[], &mut disk, &mut probe).prepare_segment(&mut disk, &mut probe);
+        LogWriter::open(start(), &[], &mut disk, &mut probe)
+            .prepare_replacement(&mut disk, &mut probe);
     }
 }

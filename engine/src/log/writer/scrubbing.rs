@@ -54,7 +54,9 @@ impl LogWriter {
             self.start_next_group(disk, probe);
         }
         let is_file = |extent: &SegmentSummary| log_name(extent.start.segment) == damaged;
-        self.segments.iter().any(is_file)
+        let found = self.segments.iter_mut().find(|it| is_file(it));
+        // The next user of the file must overwrite all of it.
+        found.map(|extent| extent.written_sectors = 0).is_some()
     }
 
     /// Returns the slot that a snapshot must reach to make the segment `file` unnecessary.

@@ -17,15 +17,15 @@ fn disk_usage_stays_bounded() {
         host.apply(session, at, put_x(&value));
         let files = host.disk.image();
         let bytes: usize = files.iter().map(|(_, bytes)| bytes.len()).sum();
-        let held = files
+        let free = files
             .iter()
-            .find(|it| it.0.as_str().starts_with("reserve-"));
-        let held = held.map_or(0, |(_, bytes)| bytes.len());
+            .filter(|it| it.0.as_str().starts_with("reserve-"));
+        let held: usize = free.map(|(_, bytes)| bytes.len()).sum();
         (most, reserve) = (most.max(bytes - held), reserve.max(held));
     }
     // Of the 400 KB written, only two snapshots and the log since the older one remain.
     assert!((20_000..100_000).contains(&most), "{most} bytes");
-    assert!((1..128 << 10).contains(&reserve), "{reserve} bytes");
+    assert!((1..160 << 10).contains(&reserve), "{reserve} bytes");
     host.cut_power(FullProbe::new(None));
     host.assert_x(session, 3_000, &value);
 }

@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 
 use super::Recent;
-use crate::budget::{MAX_ROOM, VALUE_FACTOR};
+use crate::budget::MAX_ROOM;
 use crate::codec::command::commands;
 use crate::codec::record::OVERHEAD;
 use crate::codec::reservation;
 use crate::command::Command;
+use crate::replica::Replica;
 use crate::replica::prelude::*;
-use crate::replica::{Replica, SLOW_DISK_TIMEOUTS};
 use crate::reservation::{BlockedCommand, Cost, MIN_WINDOW_BYTES, Reservation, SnapshotSize};
 use crate::roles::executor::SESSION_GROWTH_BYTES;
 use crate::roles::proposer::{COMMAND_HEADER_BYTES, Proposer, QueuedCommand};
@@ -27,8 +27,6 @@ pub(super) struct Admission {
     held: Option<BlockedCommand>,
     /// No command is proposed until the slots below this one are applied, because one changes the reservation.
     pub paused_below: Slot,
-    /// From this time on, a leader that lacks the reserved space gives way.
-    yields_from: Mono,
 }
 
 /// Decides which commands join a batch.
@@ -96,19 +94,26 @@ impl Admission {
 }
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
-    pub(in crate::replica) fn start_admission(&mut self, now: Mono) {
+    pub(in crate::replica) fn start_admission(&mut self) {
         if let Some(budget) = &mut self.budget {
-            let yields_from = now
-                + self
-                    .core
-                    .config
-                    .election_max
-                    .times(SLOW_DISK_TIMEOUTS.get());
-            budget.admission = Admission {
-                yields_from,
-                ..Admission::default()
-            };
-            budget.planner.rise = None;
+            (budget.admission, budget.planner.rise) = (Admission::default(), None);
+        }
+    }
+
+    /// Gives the leadership away if this leader has lost its space, and a quorum has not.
+    pub(super) fn yield_for_space(&mut self, now: Mono) {
+        if !self.has_lost_space() {
+            return;
+        }
+        let (voters, (short, _)) = (
+            self.core.members.current().voter_nodes(),
+            self.peers_without_room(),
+        );
+        let others = voters.without(self.core.config.node).ascending();
+        let able = others
+            .filter(|it| !short.contains(*it) && self.followers.answers(now, *it, &self.core));
+        if self.core.members.quorum().is_reached(able.collect()) {
+            self.start_final_transfer(now);
         }
     }
 
@@ -133,13 +138,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return gate;
         };
         (gate.state, gate.unapplied.growth) = (budget.state, budget.admission.growth_bytes);
-        if budget.own.rooms.held < gate.reservation.room() {
-            let me = self.core.config.node;
-            gate.reservation =
-                gate.reservation
-                    .clipped(budget.own.rooms.held, budget.state.total, me);
-        }
-        if budget.admission.paused_below > self.applied() {
+        if budget.admission.paused_below > self.applied() || !self.holds_space() {
             gate.reservation.window_bytes = 0;
         }
         gate
@@ -249,26 +248,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let Some(budget) = self.budget.as_deref().filter(|_| is_alone) else {
             return false;
         };
-        let reachable = budget.own.rooms.reachable();
-        let is_hopeless = !is_changing
-            && (reachable < before.room() || !before.admits_blocked(&self.demand(budget)));
-        let others = self
-            .core
-            .members
-            .current()
-            .voter_nodes()
-            .without(self.core.config.node);
-        let (short, _) = self.peers_without_room();
-        let successors = others
-            .ascending()
-            .filter(|it| !short.contains(*it) && self.followers.answers(now, *it, &self.core));
-        let gives_way = budget.own.is_final
-            && reachable
-                < before
-                    .room()
-                    .max(budget.state.total + VALUE_FACTOR * MIN_WINDOW_BYTES)
-            && self.core.members.quorum().is_reached(successors.collect());
-        let yields = gives_way && now >= budget.admission.yields_from;
+        let is_hopeless = !is_changing && !before.admits_blocked(&self.demand(budget));
         let machine = self.executor.machine();
         let is_final = is_hopeless
             && (self.budget.as_mut()).is_some_and(|it| it.size.make_exact(now, machine));
@@ -277,10 +257,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         let refused = self.core.proposer.take(1);
         self.commands
-            .refuse_for_space(refused, is_final && !gives_way, &mut self.core, fx);
-        if yields {
-            self.start_final_transfer(now);
-        }
+            .refuse_for_space(refused, is_final, &mut self.core, fx);
         self.update_size(|_| ());
         true
     }

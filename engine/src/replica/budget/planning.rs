@@ -1,14 +1,14 @@
-//! Sizing the [`Reservation`]. A leader asks the voters for the room of a rise, and proposes the rise once they
+//! Sizing the [`Reservation`]. A leader asks the voters for the space of a rise, and proposes the rise once they
 //! hold it. Until the cluster has replicated reservations, each node applies the same rules to its own disk.
 
 use std::collections::BTreeMap;
 
 use super::{Budget, Recent};
-use crate::budget::{MAX_ROOM, Rooms, VALUE_FACTOR};
+use crate::budget::{Capacity, MAX_ROOM, SpaceOffer};
 use crate::codec::reservation::encode;
 use crate::replica::Replica;
 use crate::replica::prelude::*;
-use crate::reservation::{BlockedCommand, Demand, MIN_WINDOW_BYTES, Reservation, Supply};
+use crate::reservation::{BlockedCommand, Demand, Reservation, Supply};
 
 /// The window has space for a batch of at least this size.
 /// Fixed: it is a block.
@@ -18,7 +18,7 @@ const MIN_BATCH_BYTES: u64 = 4 << 10;
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Planner {
     /// The last report of each peer.
-    pub peers: BTreeMap<NodeId, Rooms>,
+    pub peers: BTreeMap<NodeId, SpaceOffer>,
     pipeline_bytes: Recent<u64>,
     pub blocked: Recent<BlockedCommand>,
     pub rise: Option<Rise>,
@@ -29,7 +29,7 @@ pub(super) struct Planner {
 pub(super) struct Rise {
     next: Reservation,
     since: Mono,
-    /// Once a quorum holds the room, the time until which the leader waits for the other running voters.
+    /// Once a quorum holds the space, the time until which the leader waits for the other running voters.
     due: Option<Mono>,
 }
 
@@ -44,24 +44,16 @@ impl Planner {
 }
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
-    /// The rooms of `node`. A voter that has not reported counts as holding the logged reservation.
-    fn rooms_of(&self, budget: &Budget<M::Checkpoint>, node: NodeId) -> Rooms {
-        let assumed = || match self.executor.reservation() {
-            Some(it) => Rooms {
-                held: it.room(),
-                next: it.ceiling,
-                most: it.ceiling,
-            },
-            None => Rooms::default(),
-        };
+    /// The offer of `node`. A voter that has not reported counts as holding the logged reservation.
+    fn offer_of(&self, budget: &Budget<M::Checkpoint>, node: NodeId) -> SpaceOffer {
+        let assumed = self.executor.reservation().map(|it| SpaceOffer {
+            held: it.capacity(),
+            next: it.ceiling,
+            most: it.ceiling,
+        });
         match node == self.core.config.node {
-            true => budget.own.rooms,
-            false => budget
-                .planner
-                .peers
-                .get(&node)
-                .copied()
-                .unwrap_or_else(assumed),
+            true => budget.own.offer,
+            false => (budget.planner.peers.get(&node).copied().or(assumed)).unwrap_or_default(),
         }
     }
 
@@ -86,21 +78,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(super) fn supply(&self, now: Mono, budget: &Budget<M::Checkpoint>) -> Supply {
         let ((voters, running), current) = (self.limiting_voters(now), self.reservation());
         let room_of = |node| {
-            let Rooms { held, next, most } = self.rooms_of(budget, node);
+            let SpaceOffer { held, next, most } = self.offer_of(budget, node);
             // A voter that is down cannot confirm that it gets all of its free space.
-            held.max(if running.contains(node) {
+            held.room().max(if running.contains(node) {
                 next
             } else {
                 most - most / 16
             })
         };
         let me = self.core.config.node;
-        // A voter whose disk is far too small for the state has failed, and must not stop the others.
-        let is_able = |it: &NodeId| {
-            let Rooms { held, most, .. } = self.rooms_of(budget, *it);
-            *it == me || held.max(most) >= budget.state.total / 2 + VALUE_FACTOR * MIN_WINDOW_BYTES
-        };
-        let voters: NodeSet = voters.ascending().filter(is_able).collect();
         let smallest = voters
             .ascending()
             .min_by_key(|it| room_of(*it))
@@ -110,11 +96,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let is_smallest = |it: &NodeId| voters.contains(*it) && room_of(*it) <= least + least / 8;
         let most = voters
             .ascending()
-            .map(|it| self.rooms_of(budget, it).most)
+            .map(|it| self.offer_of(budget, it).most)
             .min();
         Supply {
             // A voter that has lost space only blocks rises.
-            room: least.max(self.executor.reservation().map_or(0, |it| it.room())),
+            room: least.max(self.required_capacity().room()),
             smallest_voter: current.limited_by.filter(is_smallest).unwrap_or(smallest),
             ceiling: most.unwrap_or(MAX_ROOM),
         }
@@ -157,10 +143,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let (logged, demand) = (self.executor.reservation(), self.demand(budget));
         if !self.may_plan(budget) {
             // A follower's own limit serves until the first reservation is applied.
+            let offer = budget.own.offer;
             let own = Supply {
-                room: budget.own.rooms.reachable(),
+                room: offer.held.room().max(offer.next),
                 smallest_voter: self.core.config.node,
-                ceiling: budget.own.rooms.most,
+                ceiling: offer.most,
             };
             if let Some(budget) = self.budget.as_mut().filter(|_| logged.is_none()) {
                 budget.local = budget.local.next(&demand, &own).unwrap_or(budget.local);
@@ -196,16 +183,16 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return true;
         }
         let is_ready = self.core.leads().is_none()
-            || next.room() <= current.room()
+            || current.capacity().covers(next.capacity())
             || self.is_held(now, budget, &mut rise);
         let Some(budget) = &mut self.budget else {
             return false;
         };
         if !is_ready {
             budget.planner.rise = Some(rise);
-            budget.requested = Recent::new(next.room(), now, &self.core.config);
+            budget.requested = Recent::new(next.capacity(), now, &self.core.config);
             if running.is_none() {
-                self.request_rooms(now);
+                self.request_space(now);
             }
         } else if is_replicated {
             self.core.proposer.propose_alone(encode(&next));
@@ -216,10 +203,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         true
     }
 
-    /// Whether the voters hold the room of `rise`. One slow disk delays it by as long as the quorum has taken.
+    /// Whether the voters hold the space of `rise`. One slow disk delays it by as long as the quorum has taken.
     fn is_held(&self, now: Mono, budget: &Budget<M::Checkpoint>, rise: &mut Rise) -> bool {
         let (_, running) = self.limiting_voters(now);
-        let holds = |it: &NodeId| self.rooms_of(budget, *it).held >= rise.next.room();
+        let holds = |it: &NodeId| self.offer_of(budget, *it).held.covers(rise.next.capacity());
         let holders: NodeSet = running.ascending().filter(holds).collect();
         if !(holders.contains(self.core.config.node) && self.is_quorum(holders)) {
             return false;
@@ -228,9 +215,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         holders == running || now >= *rise.due.get_or_insert(due)
     }
 
-    /// Asks the peers that have not reported the room of the next rise, or whose disks limit the reservation. A
+    /// Asks the peers that have not reported the space of the next rise, or whose disks limit the reservation. A
     /// leader repeats this at each heartbeat, because a request or a report may be lost.
-    pub(in crate::replica) fn request_rooms(&mut self, now: Mono) {
+    pub(in crate::replica) fn request_space(&mut self, now: Mono) {
         let Some(budget) = self
             .budget
             .as_deref()
@@ -240,31 +227,31 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         let (current, rise) = (
             self.reservation(),
-            budget.planner.rise.map_or(0, |it| it.next.room()),
+            (budget.planner.rise).map_or_else(Capacity::default, |it| it.next.capacity()),
         );
         let is_asked = |peer: &NodeId| {
-            let is_settled =
-                |it: &Rooms| it.held >= rise.max(current.room()) && it.next / 2 >= current.room();
+            let is_settled = |it: &SpaceOffer| {
+                it.held.covers(rise.join(current.capacity())) && it.next / 2 >= current.room()
+            };
             !budget.planner.peers.get(peer).is_some_and(is_settled)
                 && self.followers.answers(now, *peer, &self.core)
         };
         let peers: NodeSet = self.core.members.peers().filter(is_asked).collect();
         for peer in peers.ascending() {
             self.core
-                .send_control(Destination::One(peer), Control::RoomRequest(rise));
+                .send_control(Destination::One(peer), Control::SpaceRequest(rise));
         }
     }
 
-    /// The peers that have reported less than the reserved room, and those of them that cannot get it.
+    /// The peers that have reported less than the reserved space, and those of them that cannot get it.
     pub(in crate::replica) fn peers_without_room(&self) -> (NodeSet, NodeSet) {
-        let room = self.executor.reservation().map_or(0, |it| it.room());
-        let short = |field: fn(&Rooms) -> u64| {
-            let peers = self.budget.iter().flat_map(|it| &it.planner.peers);
-            peers
-                .filter(|(_, it)| field(it) < room)
-                .map(|(node, _)| *node)
-                .collect()
-        };
-        (short(|it| it.held), short(|it| it.held.max(it.most)))
+        let required = self.required_capacity();
+        let peers = self.budget.iter().flat_map(|it| &it.planner.peers);
+        let short = peers.filter(|(_, it)| !it.held.covers(required));
+        let too_small = short.clone().filter(|(_, it)| it.most < required.room());
+        (
+            short.map(|it| *it.0).collect(),
+            too_small.map(|it| *it.0).collect(),
+        )
     }
 }

@@ -51,6 +51,7 @@ impl PendingCommands {
     }
 
     /// Removes a request that is being answered or refused. Returns its client if it was pending.
+    #[inline(always)]
     fn remove(&mut self, key: RequestKey) -> Option<ClientAddr> {
         // Fast path for followers, which apply every command but have no waiting clients.
         if self.waiting.is_empty() {
@@ -183,6 +184,7 @@ impl PendingCommands {
     }
 
     /// Sends the outcome of the command that was just applied, if its client waits at this replica.
+    #[inline(always)]
     pub fn reply_to_command(
         &mut self,
         key: RequestKey,

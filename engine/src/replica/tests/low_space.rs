@@ -1,37 +1,37 @@
 //! Tests of the accepts that a follower takes under a reservation.
 
 use super::*;
-use crate::budget::Rooms;
+use crate::budget::{Capacity, SpaceOffer};
 use crate::codec::command::BatchBuilder;
 use crate::ids::{Sequence, SessionId};
 use crate::log::store::SpaceReport;
 use crate::reservation::Reservation;
 
 const LEADER: NodeId = NodeId(1);
-/// The room of the reservation, whose window holds three of the test's values.
-const ROOM: u64 = 50_000;
+/// The capacity of the reservation, whose window holds three of the test's values.
+const RESERVED: Capacity = Capacity::new(18_000, 8000);
 
-/// Returns those of `slots` in which a follower that holds `room` takes an accept.
-fn taken_with(room: u64, slots: &[u64]) -> Vec<u64> {
+/// Returns those of `slots` in which a follower that has `held` takes an accept.
+fn taken_with(held: Capacity, slots: &[u64]) -> Vec<u64> {
     let ((mut replica, mut fx), ballot) = (replica(None), Ballot::ZERO.next_for(LEADER));
     promise_durably(&mut replica.core, ballot);
     replica.use_budget();
     replica.executor.set_reservation(Reservation {
-        snapshot_bytes: 18_000,
-        window_bytes: 8000,
+        snapshot_bytes: RESERVED.snapshot_bytes,
+        window_bytes: RESERVED.window_bytes,
         ..Reservation::default()
     });
     let report = SpaceReport {
-        rooms: Rooms {
-            held: room,
-            next: room,
-            most: room,
+        offer: SpaceOffer {
+            held,
+            next: held.room(),
+            most: held.room(),
         },
-        is_final: room < ROOM,
+        is_final: held != RESERVED,
         ..SpaceReport::default()
     };
     replica.on_space(NOW, report, &mut fx);
-    assert_eq!(replica.lacks_space(), room < ROOM);
+    assert_eq!(replica.lacks_space(), held != RESERVED);
     let put = encoded(Operation::Put {
         key: b"k",
         value: &[0; 2500],
@@ -55,11 +55,12 @@ fn taken_with(room: u64, slots: &[u64]) -> Vec<u64> {
 
 #[test]
 fn lagging_follower_takes_one_window_and_the_first_unapplied_slot() {
-    assert_eq!(taken_with(ROOM, &[1, 2, 3, 4, 5, 0]), [1, 2, 3, 0]);
+    assert_eq!(taken_with(RESERVED, &[1, 2, 3, 4, 5, 0]), [1, 2, 3, 0]);
 }
 
 #[test]
-fn follower_that_has_lost_space_takes_only_what_it_can_compact() {
-    assert_eq!(taken_with(12_000, &[1, 2, 0]), [1, 0]);
-    assert_eq!(taken_with(4000, &[0]), [0; 0]);
+fn follower_that_has_lost_space_takes_nothing() {
+    for held in [Capacity::new(17_000, 8000), Capacity::new(18_000, 7000)] {
+        assert_eq!(taken_with(held, &[0, 1]), [0; 0]);
+    }
 }

@@ -4,14 +4,14 @@
 use synod_assert::{Limit, limit};
 
 use super::Proposer;
-use super::state::{Phase, QueuedCommand};
+use super::state::{Phase, Phase2State, QueuedCommand};
 use crate::codec::command::BatchBuilder;
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{ClientAddr, Incarnation, NodeId, Origin, Slot};
 use crate::message::RequestId;
 use crate::probe::Probe;
-use crate::time::Mono;
+use crate::time::{Mono, Span};
 
 /// The bytes of queued commands at which further commands are refused.
 const MAX_QUEUED_BYTES: Limit<usize> = limit!("queued-bytes", 256 << 20, 32..=4096);
@@ -163,12 +163,28 @@ impl Proposer {
         before.map_or(self.batch.0, |before| before.clamp(1, self.batch.0))
     }
 
-    fn batch_is_due(&self, now: Mono) -> bool {
+    /// How long the next batch waits for more commands. Under load, batches thus double until few are in flight.
+    #[inline]
+    pub(super) fn batch_delay(&self) -> Span {
+        let is_small = |lead: &Phase2State| {
+            let last = lead.in_flight.last();
+            last.is_some_and(|(_, it)| self.queued_bytes < 2 * it.value.0.len())
+        };
+        match &self.phase {
+            Phase::Leading(lead) if self.busy_delay > self.delay && is_small(lead) => {
+                self.busy_delay
+            }
+            _ => self.delay,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn batch_is_due(&self, now: Mono) -> bool {
         let Some(first) = self.queue.front() else {
             return false;
         };
         let full = self.queue.len() >= self.batch.0;
-        full || now >= first.since + self.delay || self.queued_bytes >= self.batch.1
+        full || now >= first.since + self.batch_delay() || self.queued_bytes >= self.batch.1
     }
 }
 

@@ -215,6 +215,29 @@ fn slow_promise_delays_retransmission_in_both_phases() {
 }
 
 #[test]
+fn small_batch_waits_behind_one_in_flight() {
+    let (mut proposer, mut probe) = (proposer().with_busy_delay(Span(10)), FullProbe::default());
+    (proposer.delay, proposer.batch) = (Span(0), (100, 10_000));
+    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let command = || QueuedCommand {
+        id: RequestId::Numbered(crate::ids::SessionId(1), Sequence(1)),
+        operation: Some((Sequence(1), vec![0; 100].into())),
+        ..register(1)
+    };
+    proposer.enqueue(command()).expect("the queue has room");
+    let (slot, value) = proposer
+        .batch(Mono(0), &mut probe)
+        .expect("nothing is in flight");
+    proposer.start(slot, value, Mono(0), &mut probe);
+
+    proposer.enqueue(command()).expect("the queue has room");
+    assert_eq!(proposer.batch(Mono(9), &mut probe), None);
+    assert_eq!(proposer.deadline(), Some(Mono(10)));
+    (0..2).for_each(|_| proposer.enqueue(command()).expect("the queue has room"));
+    assert!(proposer.batch(Mono(0), &mut probe).is_some());
+}
+
+#[test]
 fn batch_is_due_when_full_or_after_its_delay() {
     let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     (proposer.delay, proposer.batch) = (Span(10), (4, 100));

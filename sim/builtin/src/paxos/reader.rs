@@ -111,8 +111,8 @@ const NAMES: [&str; 40] = [
     "room",
     "first-machine-version",
     "budget",
-    "rooms",
-    "rooms-request",
+    "space-offer",
+    "space-request",
 ];
 
 /// The size of an encoded ballot in bytes.

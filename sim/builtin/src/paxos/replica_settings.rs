@@ -17,6 +17,7 @@ pub(super) fn vary(config: &mut Config, options: &mut Options) {
         0..=2_000_000,
         per_replica
     ));
+    options.busy_batch_delay = Span(knob!("busy-batch-delay-ns", 0, 0..=2_000_000, per_replica));
     config.queue = knob!("queue", config.queue, 1..=256, per_replica);
     config.backlog = knob!("backlog", config.backlog, 1..=128, per_replica);
     config.message_bytes = knob!(

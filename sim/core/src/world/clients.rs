@@ -178,6 +178,8 @@ impl Clients {
         if let (Some(reader), Some(earlier)) = (self.each.last_mut(), original.each.last()) {
             (reader.sequence, reader.registrations) = (earlier.sequence, earlier.registrations);
         }
+        // The fork's plan has no faults, but they may have filled the disks.
+        self.kept = original.kept;
         // A recovering replica may answer the requests in its log again.
         for (client, earlier) in self.each.iter_mut().zip(&original.each) {
             client.invoked.clone_from(&earlier.invoked);

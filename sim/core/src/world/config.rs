@@ -49,6 +49,8 @@ pub(crate) struct RunConfig {
     pub knobs: KnobValues,
     /// Set if the disks are exactly as large as this budget.
     pub disk_budget: Option<DiskBudget>,
+    /// Whether the original run has a `late-writes` fault.
+    pub has_late_writes: bool,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
     /// Whether the run asks for new voters, and the engine does not tell which of them it has.
@@ -64,6 +66,7 @@ impl RunConfig {
         let knobs = knob_values(&plan, subject);
         knobs.activate();
         let restores_copies = plan.faults().any(|it| it.has(Trait::OptIn));
+        let has_late_writes = plan.faults().any(|it| it.kind() == "late-writes");
         let reader = subject.reader().filter(|_| restores_copies);
         let patterns = plan
             .faults()
@@ -76,6 +79,7 @@ impl RunConfig {
         Self {
             knobs,
             disk_budget: disk_budget::of(&plan, subject, &setup),
+            has_late_writes,
             log_patterns: Arc::new(patterns.collect()),
             boot_announcement: reader.and_then(|it| it.boot_announcement()),
             audit_plan: Arc::new(outage::plan(&plan)),

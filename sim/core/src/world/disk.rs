@@ -111,6 +111,8 @@ pub struct Disk {
     capacity: u64,
     /// The part of the capacity that other programs take.
     occupied_bytes: u64,
+    /// Whether a fault has ever taken some of the space.
+    pub(crate) was_reduced: bool,
     /// If set, a file takes space for its whole length, and otherwise up to its last written
     /// sector.
     preallocates: bool,
@@ -146,6 +148,7 @@ impl Disk {
             version: Version::MIN,
             capacity: capacity.min(CAPACITY_MAX),
             occupied_bytes: 0,
+            was_reduced: false,
             preallocates: false,
             full: false,
             block_sectors: 1,
@@ -188,6 +191,7 @@ impl Disk {
     /// Sets whether every operation that needs more space fails with `NoSpace`.
     pub const fn set_full(&mut self, full: bool) {
         self.full = full;
+        self.was_reduced |= full;
     }
 
     /// Returns whether a fault has taken some of the space.
@@ -197,6 +201,7 @@ impl Disk {
 
     pub(crate) const fn set_occupied(&mut self, bytes: u64) {
         self.occupied_bytes = bytes;
+        self.was_reduced |= bytes > 0;
     }
 
     /// Returns the bytes in use. The result can exceed the capacity, because creating a file may

@@ -62,3 +62,21 @@ fn deadlines_follow_the_drawn_limits() {
     assert_eq!(usual, testing::with(&[]).heal.progress_within);
     assert!(usual < four && four < one, "{usual}, {four}, {one}");
 }
+
+#[test]
+fn stall_is_excused_only_while_the_voter_with_the_reduced_disk_is_absent() {
+    let verdict_with = |core: &str| {
+        let plan = plan_from(&format!(
+            "cluster = {{ replicas = 3, raise-version = true }}
+            disk.capacity = '8MiB'
+            workload = {{ operations = 100, keys = 300, rate = '50/s', mix.put = 1, value-size = '2KiB' }}
+            step = [{{ at = '1s', small-disk = {{ replicas = 'r3', by = '8MiB' }} }}, {{ at = '2s', kill = 'r3' }}]
+            heal = {{ at = '4s', core = {core}, others = 'gone' }}"
+        ));
+        verdict(plan, &Synod)
+    };
+    let (name, _, message) = verdict_with("['r1', 'r2']");
+    assert_eq!(name, "excused");
+    assert!(message.starts_with("r3 cannot report"), "{message}");
+    assert_eq!(verdict_with("['r1', 'r3']").0, "pass");
+}

@@ -28,7 +28,7 @@ impl Replicas {
         let micros = Arc::<AtomicU64>::default();
         let clock = micros.clone();
         let mut replicas = Self {
-            leader: TimedStore::new(move || Duration::from_micros(clock.load(Relaxed))),
+            leader: TimedStore::new(1, move || Duration::from_micros(clock.load(Relaxed))),
             follower: raised(),
             micros,
             is_disk_full: false,

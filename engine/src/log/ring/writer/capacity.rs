@@ -4,14 +4,10 @@ use std::sync::Arc;
 
 use super::RingWriter;
 use crate::codec::record::encoded_len;
-use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::log::disk::Disk;
-use crate::log::interface::{LogNeeds, LogUsage};
-use crate::log::ring::layout::{
-    MAX_CAPACITY, OVERHEAD_BYTES, RingHeader, TEMPORARY_PREFIX, batch_bytes,
-};
-use crate::log::segment::numbered_name;
+use crate::log::interface::LogNeeds;
+use crate::log::ring::layout::{MAX_CAPACITY, OVERHEAD_BYTES, RingHeader, batch_bytes};
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -19,15 +15,32 @@ use crate::record::Record;
 /// Fixed: it is part of a stored format.
 const CAPACITY_UNIT: u64 = 4 << 10;
 /// A full ring grows unless it is this many times as large as the open records and the next record.
-/// Fixed: at less than 4, a compaction might not make room for that record, and a small disk halves it.
+/// Fixed: at less than 4, a compaction might not make room for that record.
 const CAPACITY_PER_OPEN_BYTE: u64 = 8;
 
-/// Returns the most disk space that a ring of `capacity` takes, with its name.
-const fn file_bytes(capacity: u64) -> u64 {
-    capacity + OVERHEAD_BYTES.next_multiple_of(CAPACITY_UNIT) + SECTOR as u64
+/// Returns the capacity of the largest ring for which the pool has a free file.
+fn free_capacity(disk: &Disk<'_>) -> u64 {
+    let longest = disk
+        .pool()
+        .map(|it| it.log_lengths().first().map_or(0, |it| *it));
+    let bytes = longest.unwrap_or(u64::MAX).saturating_sub(OVERHEAD_BYTES);
+    bytes.min(MAX_CAPACITY) / CAPACITY_UNIT * CAPACITY_UNIT
 }
 
 impl RingWriter {
+    /// Returns the length of a ring that holds two windows of open records, and their copy.
+    pub(in crate::log::ring) const fn length_for(window_bytes: u64) -> u64 {
+        (4 * window_bytes + window_bytes / 4 + CAPACITY_UNIT).next_multiple_of(CAPACITY_UNIT)
+            + OVERHEAD_BYTES
+    }
+
+    pub(in crate::log::ring) fn window_in_use(&self) -> u64 {
+        match self.queue.is_empty() {
+            true => self.open.bytes().div_ceil(2),
+            false => u64::MAX,
+        }
+    }
+
     /// Returns the bytes before the durable tail.
     pub(super) const fn free_bytes(&self) -> u64 {
         self.durable.header.tail + self.state.header.capacity - self.state.end
@@ -46,46 +59,41 @@ impl RingWriter {
     }
 
     /// Returns the capacity of a larger ring, if the next record is blocked and a compaction would not help.
-    fn grown_capacity(&self, disk: &Disk<'_>) -> Option<u64> {
-        let (
-            bytes,
-            RingHeader {
-                capacity,
-                tail,
-                replaces,
-                ..
-            },
-        ) = (self.blocked_record()?, self.state.header);
-        let (used, open) = (self.state.end - tail, self.open.bytes());
-        // A larger ring takes its space from the state, so a small disk makes do with a fuller one.
-        let is_small = disk.potential_allowance() < Some(CAPACITY_PER_OPEN_BYTE * capacity);
-        let is_crowded = (CAPACITY_PER_OPEN_BYTE >> u32::from(is_small)) * (open + bytes)
-            > capacity
-            || (open > 0 && used + batch_bytes(open) > capacity);
+    fn grown_capacity(&self) -> Option<u64> {
+        let (bytes, header) = (self.blocked_record()?, &self.state.header);
+        let (used, open) = (self.state.end - header.tail, self.open.bytes());
+        let is_crowded = CAPACITY_PER_OPEN_BYTE * (open + bytes) > header.capacity
+            || (open > 0 && used + batch_bytes(open) > header.capacity);
         let needed = (used + self.space_for(bytes)).next_multiple_of(CAPACITY_UNIT);
-        (is_crowded || replaces != 0).then_some(needed.max(2 * capacity).min(MAX_CAPACITY))
+        (is_crowded || header.replaces != 0)
+            .then_some(needed.max(2 * header.capacity).min(MAX_CAPACITY))
     }
 
-    /// Raises the capacity if the ring is too small and the allowance covers a larger one. Returns whether it did.
+    /// Returns the capacity that the ring should have.
+    fn wanted_capacity(&self, disk: &Disk<'_>) -> u64 {
+        let may_return = self.state.header.replaces == 0 && self.is_open;
+        // A ring that is too small for the window takes its space in addition to the required files.
+        let pool = disk.pool().filter(|it| it.is_over_limit());
+        let required = pool.map_or(0, |it| Self::length_for(it.window_bytes()) - OVERHEAD_BYTES);
+        let full = if may_return {
+            self.full_capacity.max(required)
+        } else {
+            0
+        };
+        self.grown_capacity().unwrap_or(full)
+    }
+
+    /// Raises the capacity if the ring is too small and the pool has a larger file. Returns whether it did.
     #[inline]
     pub(super) fn grow(&mut self, disk: &Disk<'_>) -> bool {
-        let RingHeader {
-            capacity, replaces, ..
-        } = self.state.header;
-        let allowance = || disk.allowance().unwrap_or(0);
-        let wanted = match self.grown_capacity(disk) {
-            Some(grown) => grown,
-            None if capacity < self.full_capacity && replaces == 0 && self.is_open => {
-                let fitting =
-                    allowance().saturating_sub(file_bytes(0)) / CAPACITY_UNIT * CAPACITY_UNIT;
-                self.full_capacity.min(fitting.max(2 * capacity))
-            }
-            None => return false,
-        };
-        let grows = wanted > capacity && file_bytes(wanted) <= allowance();
+        let (wanted, capacity) = (self.wanted_capacity(disk), self.state.header.capacity);
+        let grows = wanted > capacity
+            && free_capacity(disk)
+                > capacity.max(self.blocked_record().map_or(0, |it| self.space_for(it)))
+            && (free_capacity(disk) >= wanted || disk.pool().is_none_or(|it| it.is_settled()));
         if grows {
-            self.state.header.capacity = wanted;
-            self.full_capacity = self.full_capacity.max(wanted);
+            self.state.header.capacity = wanted.min(free_capacity(disk));
+            self.full_capacity = self.full_capacity.max(self.state.header.capacity);
         }
         grows
     }
@@ -95,55 +103,56 @@ impl RingWriter {
         (self.state.end - self.state.header.tail + 1).next_multiple_of(CAPACITY_UNIT)
     }
 
-    /// Lowers the capacity of the next file to what the disk can hold. In a repair the old ring stays, so the
-    /// new one must leave the reserved space to the snapshot.
-    pub(super) fn fit_to_budget(&mut self, disk: &mut Disk<'_>) {
-        let (least, header) = (self.least_capacity(), &mut self.state.header);
-        let space = match header.replaces {
-            0 => disk.potential_free_bytes(),
-            _ => disk.potential_allowance().unwrap_or(0),
-        };
-        let fitting = space.saturating_sub(file_bytes(0)) / CAPACITY_UNIT * CAPACITY_UNIT;
-        header.capacity = header.capacity.min(fitting.max(least));
-        if header.replaces != 0 && header.capacity > least {
-            disk.set_optional(numbered_name(TEMPORARY_PREFIX, header.number));
-        }
+    /// Lowers the capacity of the next file to that of the pool's longest.
+    pub(super) fn fit_to_pool(&mut self, disk: &Disk<'_>) {
+        let fitting = free_capacity(disk).max(self.least_capacity());
+        self.state.header.capacity = self.state.header.capacity.min(fitting);
     }
 
-    /// Halves the capacity for the next attempt, after the disk has refused a file.
-    pub(super) fn try_smaller(&mut self) {
-        let half = (self.state.header.capacity / 2).next_multiple_of(CAPACITY_UNIT);
-        self.state.header.capacity = half.max(self.least_capacity());
+    /// Returns the bytes that the log can still take. A replacement of the ring must hold them too.
+    fn bytes_left(&self, disk: &Disk<'_>) -> u64 {
+        let RingHeader { capacity, tail, .. } = self.state.header;
+        let limit = capacity
+            .saturating_sub(self.open.bytes())
+            .min(free_capacity(disk));
+        match self.blocked_record() {
+            Some(_) => 0,
+            None => limit.saturating_sub(self.state.end - tail),
+        }
     }
 
     pub(in crate::log::ring) fn needs(&self, disk: &Disk<'_>) -> LogNeeds {
         let RingHeader { capacity, tail, .. } = self.state.header;
-        let used = self.state.end - tail;
-        // A replacement of the ring must hold the log.
-        let replaceable = disk.potential_free_bytes().saturating_sub(file_bytes(used));
-        let blocked = self.blocked_record();
-        let left = capacity
-            .saturating_sub(used + self.open.bytes())
-            .min(replaceable);
+        let (used, left) = (self.state.end - tail, self.bytes_left(disk));
+        let next = match self.wanted_capacity(disk) {
+            wanted if wanted > capacity => wanted,
+            _ => capacity.min(
+                (4 * used.max(self.logged_bytes))
+                    .max(CAPACITY_UNIT)
+                    .next_power_of_two(),
+            ),
+        };
+        let window_bytes = disk.pool().map_or(0, |it| it.window_bytes());
+        let open = self.open.bytes() + self.blocked_record().unwrap_or(0);
         LogNeeds {
-            wanted_bytes: 2 * self.full_capacity.min(used.max(2 * self.logged_bytes)),
-            blocked_bytes: self.grown_capacity(disk).map(file_bytes),
-            fixed_bytes: file_bytes(self.durable.header.capacity),
-            bytes_left: Some(if blocked.is_some() { 0 } else { left }),
+            next_length: next + OVERHEAD_BYTES,
+            blocked_window: (left == 0).then_some(open.div_ceil(2)),
+            is_short: used > left,
+            fixed_bytes: (capacity + OVERHEAD_BYTES).saturating_sub(Self::length_for(window_bytes)),
             has_garbage: false,
             is_copying: self.copies_from.is_some(),
         }
     }
 
-    pub(in crate::log::ring) fn usage(&self, base: u64, below: Slot) -> LogUsage {
-        let (start, copy) = (self.replay_start(below), batch_bytes(self.open.bytes()));
-        let RingHeader { capacity, tail, .. } = self.state.header;
-        let is_worthwhile = self.open.bytes() > 0 && self.state.end - start > copy + copy / 4;
-        let fits = self.state.end - tail + copy <= capacity;
-        LogUsage {
-            freed_by_snapshot: start.saturating_sub(base.max(tail)),
-            copy_bytes: (is_worthwhile && fits).then_some(0),
-        }
+    /// The log continues into the rest of the ring while the snapshot is written.
+    pub(in crate::log::ring) fn gains_from_snapshot(
+        &self,
+        base: u64,
+        below: Slot,
+        disk: &Disk<'_>,
+    ) -> bool {
+        let first = base.max(self.state.header.tail);
+        self.replay_start(below).saturating_sub(first) > self.bytes_left(disk)
     }
 
     pub(super) fn find_open_records(&mut self) {
@@ -164,11 +173,19 @@ impl RingWriter {
 
     pub(in crate::log::ring) fn copy_open_records(
         &mut self,
+        below: Slot,
         disk: &mut Disk<'_>,
         probe: &mut impl Probe,
-    ) {
+    ) -> bool {
+        let (start, copy) = (self.replay_start(below), batch_bytes(self.open.bytes()));
+        let RingHeader { capacity, tail, .. } = self.state.header;
+        let is_worthwhile = self.open.bytes() > 0 && self.state.end - start > copy + copy / 4;
+        if !is_worthwhile || self.state.end - tail + copy > capacity {
+            return false;
+        }
         self.copies_from = Some(self.state.end);
         self.advance(disk, probe);
+        true
     }
 
     /// Returns the batch of a copy that is due. It is empty while the space for it is being released.

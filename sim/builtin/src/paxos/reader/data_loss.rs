@@ -11,7 +11,7 @@ use crc_fast::crc32_iscsi;
 use synod_adapter::data_loss::{DataLoss, StoredFile};
 
 use super::membership::{ERA_ROUNDS, epoch_of_round, generation_of};
-use super::sectors::{SECTOR, parse_decimal, u64_at};
+use super::sectors::{SECTOR, is_own_promise, parse_decimal, u64_at};
 
 /// The offsets of two fields in a promise file, and in the header of a ring.
 const INCARNATION: usize = 24;
@@ -62,7 +62,9 @@ fn promise_copies(files: &[StoredFile]) -> Vec<&[u8]> {
     let Some((_, ring)) = numbered(files, "log-pmem-").max_by_key(|(number, _)| *number) else {
         let copies = numbered(files, "promise-a-").chain(numbered(files, "promise-b-"));
         return copies
-            .filter_map(|(_, file)| intact_header(file, 0))
+            .filter_map(|(_, file)| {
+                intact_header(file, 0).filter(|it| is_own_promise(file.name, it))
+            })
             .collect();
     };
     let second_copies = (ring.content.len() / SECTOR).saturating_sub(2);

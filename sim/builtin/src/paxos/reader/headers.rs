@@ -15,6 +15,7 @@ use super::sectors::{SECTOR, u64_at};
 use super::summaries::Summaries;
 
 /// The offsets of the header fields that this module reads.
+const NUMBER: usize = 16;
 const SYNCED: usize = 32;
 const CUT: usize = 40;
 const PROVISIONAL_SINCE: usize = 80;
@@ -50,9 +51,13 @@ pub(super) struct Headers {
 }
 
 impl Headers {
-    /// Records a segment's header, which has become durable. A corrupt header is ignored.
+    /// Records a segment's header, which has become durable. A corrupt header is ignored, and so is the old
+    /// header of a reused file.
     pub(super) fn synced(&mut self, segment: u64, header: &[u8], summaries: &mut Summaries) {
         if header.len() != SECTOR || crc32_iscsi(&header[4..]).to_le_bytes() != header[..4] {
+            return;
+        }
+        if u64_at(header, NUMBER) != segment {
             return;
         }
         summaries.on_header(

@@ -21,7 +21,9 @@ use synod_port::files::FileName;
 use super::headers::Headers;
 use super::membership::{decode_stop, generation_of};
 use super::rings::{Rings, ring_number};
-use super::sectors::{SECTOR, at, has_valid_checksum, parse_decimal, u16_at, u64_at};
+use super::sectors::{
+    SECTOR, at, has_valid_checksum, is_own_promise, parse_decimal, u16_at, u64_at,
+};
 use super::snapshots::{Snapshots, snapshot_numbers};
 use super::summaries::Summaries;
 
@@ -142,7 +144,7 @@ impl StorageReader for SynodStorageReader {
                     let promise = PromiseCopy {
                         file,
                         has_durable_name: self.promise_files.contains(&file),
-                        ballot: decode_promise(sector),
+                        ballot: decode_promise(sector).filter(|_| is_own_promise(file, sector)),
                     };
                     if promise.ballot.is_some() {
                         self.generation = Some(generation_of(u64_at(sector, PROMISE_INCARNATION)));

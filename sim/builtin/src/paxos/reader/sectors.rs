@@ -1,6 +1,7 @@
 //! Decoding helpers for the sectors of log segments and snapshots.
 
 use crc_fast::crc32_iscsi;
+use synod_port::files::FileName;
 
 pub(super) const SECTOR: usize = 512;
 /// The maximum payload of a sector, in bytes.
@@ -24,6 +25,14 @@ pub(super) fn has_valid_checksum(segment: u64, index: u32, sector: &[u8; SECTOR]
     summed[..8].copy_from_slice(&segment.to_le_bytes());
     summed[8..12].copy_from_slice(&index.to_le_bytes());
     crc32_iscsi(&summed).to_le_bytes() == sector[..4]
+}
+
+/// Whether a promise copy has the generation in the name of its `file`. A reused file starts with an older copy.
+pub(super) fn is_own_promise(file: FileName, sector: &[u8]) -> bool {
+    file.as_bytes()
+        .get("promise-a-".len()..)
+        .and_then(parse_decimal)
+        == Some(u64_at(sector, 16))
 }
 
 /// Parses ASCII decimal digits.

@@ -7,7 +7,7 @@ use synod_port::files::FileName;
 
 use super::sectors::{PAYLOAD_MAX, SECTOR, has_valid_checksum, parse_decimal, u64_at};
 
-const MAGIC: &[u8] = b"SSN1";
+const MAGICS: [&[u8]; 2] = [b"SSN1", b"SSN2"];
 /// The bit that is set in a snapshot's number when it is used in sector checksums.
 const SNAPSHOT_CHECKSUM_FLAG: u64 = 1 << 63;
 
@@ -116,7 +116,7 @@ pub(super) fn snapshot_numbers(names: &[FileName]) -> impl Iterator<Item = u64> 
 fn decode_header(header: &[u8]) -> Option<(u64, u64)> {
     let is_intact = header.len() == SECTOR
         && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
-        && &header[4..8] == MAGIC;
+        && MAGICS.contains(&&header[4..8]);
     let sectors = || 1 + u64_at(header, 8).div_ceil(PAYLOAD_MAX as u64);
     is_intact.then(|| (u64_at(header, 24), sectors()))
 }

@@ -1,4 +1,4 @@
-//! Decides whether lost data forces a stall, and names that data.
+//! Decides whether lost data or a lost report of free space forces a stall, and names that loss.
 //!
 //! A loss is derived from the injected faults and the simulated disks. An engine's own reports can
 //! only rule an excuse out.
@@ -25,7 +25,22 @@ impl Excuses<'_> {
     /// not count, because it cannot keep the current voters from choosing it.
     pub fn for_stall(&self, healed: &[Node]) -> Option<String> {
         let mut needed = self.budget.membership.log.needed().iter();
-        needed.find_map(|configuration| self.excuse_in(configuration, healed))
+        let lost_data = needed.find_map(|configuration| self.excuse_in(configuration, healed));
+        lost_data.or_else(|| self.stale_space_report(healed))
+    }
+
+    /// Names an absent voter whose disk a fault had reduced, if a healed replica keeps the state within that disk.
+    fn stale_space_report(&self, healed: &[Node]) -> Option<String> {
+        let machines = self.budget.machines;
+        let processes = healed
+            .iter()
+            .filter_map(|it| machines[*it].process.as_ref());
+        let mut limiting = processes.filter_map(|it| it.space_limited_by());
+        let is_absent = |node: &Node| !healed.contains(node) || !self.budget.must_converge(*node);
+        let voter = limiting.find(|it| is_absent(it) && machines[*it].disk.was_reduced)?;
+        Some(format!(
+            "{voter} cannot report that its disk has space again"
+        ))
     }
 
     fn excuse_in(&self, configuration: &Configuration, healed: &[Node]) -> Option<String> {

@@ -142,8 +142,9 @@ impl DynCluster<'_> {
         let Some(process) = &mut machine.process else {
             return;
         };
-        if let Some(bytes) = process.free_disk_bytes(now, &input) {
-            *bytes = Some(machine.disk.available_bytes());
+        if let Some(facts) = process.disk_facts(now, &input) {
+            facts.free_bytes = machine.disk.available_bytes();
+            facts.has_late_writes = self.config.has_late_writes;
         }
         if self.config.platform.limits_own_steps
             && let Some(system) = process.operating_system()

@@ -1,0 +1,243 @@
+//! The files that a [`FilePool`] should have, and the assignment of its free files to them.
+
+use std::cmp::Reverse;
+
+use synod_port::files::FileName;
+
+use super::{FilePool, FileState, OldContent, PoolFile, is_free};
+use crate::budget::file_bytes;
+use crate::log::snapshot_files;
+
+/// The use of a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum FileClass {
+    Promise,
+    /// A segment or a ring.
+    Log,
+    Snapshot,
+}
+
+impl FileClass {
+    pub(super) const ALL: [Self; 3] = [Self::Promise, Self::Log, Self::Snapshot];
+
+    /// Returns the class of a file in use.
+    pub(super) fn of(file: FileName) -> Option<Self> {
+        let has = |prefix: &str| file.as_bytes().starts_with(prefix.as_bytes());
+        if has("log-") || has("tmp-") {
+            Some(Self::Log)
+        } else if has(snapshot_files::PREFIX) || has(snapshot_files::TEMPORARY_PREFIX) {
+            Some(Self::Snapshot)
+        } else {
+            has("promise-").then_some(Self::Promise)
+        }
+    }
+
+    pub(crate) const fn goal(self, length: u64) -> Goal {
+        Goal {
+            class: self,
+            length,
+        }
+    }
+}
+
+/// A file that the pool should have.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Goal {
+    pub class: FileClass,
+    pub length: u64,
+}
+
+/// What the store asks of the pool.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Goals {
+    /// The window for which the log has its files.
+    pub window_bytes: u64,
+    /// The files that must exist, free or in use.
+    pub required: Vec<Goal>,
+    /// The files that should be free, the most urgent first. A required file that is free counts.
+    pub wanted: Vec<Goal>,
+    /// The most space that the node takes with files that are not required.
+    pub share_bytes: u64,
+    /// The space beyond which the node compacts its files.
+    pub limit_bytes: u64,
+}
+
+/// Takes from `lengths` the shortest that is at least `length`, and returns whether there was one.
+fn take_fitting(lengths: &mut Vec<u64>, length: u64) -> bool {
+    let fitting = (0..lengths.len()).filter(|at| lengths[*at] >= length);
+    let best = fitting.min_by_key(|at| lengths[*at]);
+    best.map(|at| lengths.swap_remove(at)).is_some()
+}
+
+impl FilePool {
+    fn used_files(&self) -> impl Iterator<Item = (FileName, &PoolFile)> {
+        let all = self.files.iter().map(|(name, file)| (*name, file));
+        all.filter(|(name, _)| !is_free(*name))
+    }
+
+    /// Returns those of `goals` that no file in use meets, longest first.
+    fn unmet_by_used(&self, goals: &[Goal]) -> Vec<Goal> {
+        let mut extents = FileClass::ALL.map(|_| Vec::new());
+        for (name, file) in self.used_files() {
+            if let Some(class) = FileClass::of(name) {
+                extents[class as usize].push(file.extent);
+            }
+        }
+        let mut unmet = goals.to_vec();
+        unmet.sort_by_key(|it| Reverse(it.length));
+        unmet.retain(|it| !take_fitting(&mut extents[it.class as usize], it.length));
+        unmet
+    }
+
+    /// See [`Goals::window_bytes`].
+    pub(crate) fn window_bytes(&self) -> u64 {
+        self.goals.as_ref().map_or(0, |it| it.window_bytes)
+    }
+
+    /// Whether the node has a file for each of `goals`.
+    pub(crate) fn holds(&self, goals: &[Goal]) -> bool {
+        let usable = self.free_files().filter(|it| !it.1.is_discarded);
+        let mut lengths = usable.map(|it| it.1.length).collect();
+        let unmet = self.unmet_by_used(goals);
+        unmet.iter().all(|it| take_fitting(&mut lengths, it.length))
+    }
+
+    /// Whether a free file of at least `length` is kept for a snapshot, and has reached the length that it can get.
+    pub(crate) fn offers_snapshot(&self, length: u64) -> bool {
+        self.free_files().any(|(_, it)| {
+            let goal = it.goal.filter(|goal| goal.class == FileClass::Snapshot);
+            it.length >= length
+                && it.is_ready()
+                && goal.is_some_and(|goal| it.length >= goal.length || self.is_settled())
+        })
+    }
+
+    /// Whether the required files fit the limit only after a removal of files in use.
+    pub(crate) fn is_over_limit(&self) -> bool {
+        (self.goals.as_ref()).is_some_and(|it| self.required_bytes > it.limit_bytes)
+    }
+
+    /// Returns the space that a file outside the goals may take.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        let share = self.goals.as_ref().map_or(0, |it| it.share_bytes);
+        share.saturating_sub(self.taken_bytes().max(self.required_bytes))
+    }
+
+    /// Returns the free file that suits `file` best, among those with at least `length`.
+    pub(super) fn best_fit(&self, file: FileName, length: u64) -> Option<(FileName, &PoolFile)> {
+        let class = FileClass::of(file);
+        let is_own = |it: &PoolFile| it.goal.map(|goal| goal.class) == class;
+        // A promise copy cuts any file, such as the one in which release 0.1.5 held all its space.
+        let may_take =
+            |it: &PoolFile| is_own(it) || it.goal.is_none() || class == Some(FileClass::Promise);
+        self.free_files()
+            .filter(|(_, it)| it.length >= length && !it.is_discarded && may_take(it))
+            .min_by_key(|(_, it)| match class {
+                Some(FileClass::Snapshot) => {
+                    (!is_own(it), u64::from(!it.is_ready()), u64::MAX - it.length)
+                }
+                _ => (!is_own(it), it.length, u64::from(!it.is_ready())),
+            })
+    }
+
+    /// Gives each free file a goal, or discards it. Returns the goals with their files, in the order of growth.
+    pub(super) fn assign_goals(&mut self) -> Vec<(Goal, Option<FileName>)> {
+        let usable = self.free_files().filter(|it| !it.1.is_discarded);
+        let mut free: Vec<_> = usable.map(|(name, it)| (it.length, name)).collect();
+        free.sort_unstable();
+        let Some(goals) = &self.goals else {
+            self.list_log_lengths();
+            return Vec::new();
+        };
+        let mut required = self.unmet_by_used(&goals.required);
+        let used = self.used_files().map(|it| it.1.extent);
+        let required_bytes: u64 = (used.chain(required.iter().map(|it| it.length)).chain([1]))
+            .map(file_bytes)
+            .sum();
+        // Without space for all, one snapshot file grows first. The compaction into it frees space for the other.
+        let is_snapshot = |it: &Goal| it.class == FileClass::Snapshot;
+        if required_bytes > goals.limit_bytes {
+            let is_complete = |it: &&PoolFile| {
+                it.goal
+                    .is_some_and(|goal| is_snapshot(&goal) && it.length >= goal.length)
+            };
+            let complete = self.free_files().map(|it| it.1).filter(is_complete);
+            let mut kept = 0..complete.count().max(1);
+            required.retain(|it| !is_snapshot(it) || kept.next().is_some());
+        }
+        let (mut spare_bytes, mut counted) = (
+            goals.share_bytes.saturating_sub(required_bytes),
+            required.clone(),
+        );
+        let mut fits = |length| {
+            let left = spare_bytes.checked_sub(file_bytes(length));
+            left.inspect(|left| spare_bytes = *left).is_some()
+        };
+        let mut wanted = goals.wanted.clone();
+        wanted.retain(|goal| match counted.iter().position(|it| it == goal) {
+            Some(at) => counted.swap_remove(at) != *goal,
+            None => fits(goal.length),
+        });
+        let mut assigned = pair_up(required, &mut free);
+        assigned.sort_by_key(|it| !is_snapshot(&it.0));
+        assigned.extend(pair_up(wanted, &mut free));
+
+        // The segments that a compaction releases stay for reuse, up to the size of the log.
+        let log = self.used_files();
+        let log = log.filter(|it| FileClass::of(it.0) == Some(FileClass::Log));
+        let mut kept_bytes: u64 = log.map(|it| it.1.length).sum();
+        self.files.values_mut().for_each(|it| it.goal = None);
+        for (length, name) in free.into_iter().rev() {
+            let file = self.files.entry(name).or_default();
+            let is_segment = matches!(file.content, OldContent::Segment { sectors: 1.., .. });
+            match kept_bytes
+                .checked_sub(length)
+                .filter(|_| is_segment && fits(length))
+            {
+                Some(left) => kept_bytes = left,
+                // A rename that fails puts the file back into use.
+                None => file.is_discarded = file.state != FileState::Busy,
+            }
+        }
+        for (goal, name) in &assigned {
+            name.map(|name| {
+                self.files
+                    .entry(name)
+                    .and_modify(|it| it.goal = Some(*goal))
+            });
+        }
+        self.required_bytes = required_bytes;
+        self.list_log_lengths();
+        assigned
+    }
+
+    fn list_log_lengths(&mut self) {
+        let goals = self.free_files().filter(|it| !it.1.is_discarded);
+        let goals = goals.filter_map(|(_, it)| Some((it.goal?, it.length)));
+        let of_log = goals.filter(|it| it.0.class == FileClass::Log);
+        self.log_lengths = of_log
+            .map(|(goal, length)| length.min(goal.length))
+            .collect();
+        self.log_lengths.sort_unstable_by_key(|it| Reverse(*it));
+    }
+}
+
+/// Takes a file for each of `goals` from `free`, which is sorted. Returns the pairs, shortest goal first.
+///
+/// A goal gets a file of its length, or else the shortest longer one, or else the longest. Longer goals choose first, so
+/// no file is cut that a lower capacity needs.
+fn pair_up(mut goals: Vec<Goal>, free: &mut Vec<(u64, FileName)>) -> Vec<(Goal, Option<FileName>)> {
+    goals.sort_by_key(|it| it.length);
+    let exact = |goal: Goal| {
+        let at = free.iter().position(|it| it.0 == goal.length);
+        (goal, at.map(|at| free.remove(at).1))
+    };
+    let mut pairs: Vec<_> = goals.into_iter().map(exact).collect();
+    for (goal, file) in pairs.iter_mut().rev() {
+        if file.is_none() && !free.is_empty() {
+            let at = free.partition_point(|it| it.0 < goal.length);
+            *file = Some(free.remove(at.min(free.len() - 1)).1);
+        }
+    }
+    pairs
+}
