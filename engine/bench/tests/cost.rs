@@ -61,10 +61,10 @@ fn cost_of_replicas_under_sequential_load() {
 #[test]
 fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
-        messages: 294,
-        bytes: 277_228,
-        syncs: 14,
-        allocations: 5_329,
+        messages: 324,
+        bytes: 279_021,
+        syncs: 23,
+        allocations: 6_203,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }
@@ -74,8 +74,8 @@ fn cost_of_nodes_under_sequential_load() {
     let expected = Cost {
         messages: 4_002,
         bytes: 455_149,
-        syncs: 3_058,
-        allocations: 19_731,
+        syncs: 3_107,
+        allocations: 25_076,
     };
     assert_cost(bytes::run, Workload::sequential(5_000), expected);
 }

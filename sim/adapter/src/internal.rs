@@ -144,7 +144,7 @@ pub trait ImmediateDisk {
 }
 
 /// What a host knows about its disk, without a disk operation.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub struct DiskFacts {
     /// The free space in bytes.
     pub free_bytes: u64,

@@ -197,7 +197,7 @@ pub trait Process {
         &mut self,
         _now: Now,
         _input: &Input<'_>,
-    ) -> Option<&mut crate::internal::DiskFacts> {
+    ) -> Option<&mut Option<crate::internal::DiskFacts>> {
         None
     }
 

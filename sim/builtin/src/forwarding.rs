@@ -466,7 +466,7 @@ impl Process for Replica {
         self.engine.space_limited_by()
     }
 
-    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut DiskFacts> {
+    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<DiskFacts>> {
         self.engine.disk_facts(now, input)
     }
 

@@ -358,7 +358,7 @@ struct EngineProcess<P: FactSource> {
     command_result: Option<operator::Answer>,
     halt: Option<io::Halt>,
     /// The facts about the disk, and when a fault may have changed them unnoticed.
-    disk: (DiskFacts, u64),
+    disk: (Option<DiskFacts>, u64),
 }
 
 fn new_process<P: FactSource>(
@@ -518,7 +518,7 @@ impl<P: FactSource> Process for EngineProcess<P> {
         status.reservation.limited_by.map(|voter| Node(voter.0))
     }
 
-    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut DiskFacts> {
+    fn disk_facts(&mut self, now: Now, input: &Input<'_>) -> Option<&mut Option<DiskFacts>> {
         let (facts, stale_at) = &mut self.disk;
         (matches!(input, Input::Disk { .. }) || now.mono >= *stale_at).then(|| {
             *stale_at = now.mono + FREE_SPACE_INTERVAL.0;
@@ -599,7 +599,7 @@ struct OutputSink<'a> {
     /// Whether the leader prepares values, which may be too large for the disks.
     prepares: bool,
     host: HostKind,
-    disk: DiskFacts,
+    disk: Option<DiskFacts>,
 }
 
 impl io::Sink for OutputSink<'_> {
@@ -627,11 +627,11 @@ impl io::Sink for OutputSink<'_> {
     }
 
     fn free_disk_bytes(&self) -> Option<u64> {
-        Some(self.disk.free_bytes)
+        self.disk.map(|it| it.free_bytes)
     }
 
     fn has_late_writes(&self) -> bool {
-        self.disk.has_late_writes
+        self.disk.is_none_or(|it| it.has_late_writes)
     }
 
     fn supports_memory(&self) -> bool {

@@ -70,3 +70,36 @@ fn a_pipeline_beyond_the_limit_gets_an_error_for_each_command_that_did_not_run()
     let increments = replies.iter().filter(|it| it.starts_with(':')).count();
     assert_eq!(resp(&server.report, "INCRBY n 0"), format!(":{increments}"));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn clients_that_do_not_read_large_replies_take_bounded_memory() {
+    let root = format_cluster(1);
+    let server = Server::start(root.path(), "r1", "");
+    let mut stream = connect(&server.report["resp"]);
+    let value = "v".repeat(1_000_000);
+    write!(
+        stream,
+        "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$1000000\r\n{value}\r\n"
+    )
+    .unwrap();
+    let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
+    assert_eq!(lines.next().unwrap(), "+OK");
+    let streams: Vec<_> = (0..200).map(|_| connect(&server.report["resp"])).collect();
+    for mut stream in &streams {
+        stream
+            .write_all(b"MGET v v v v v v v v\r\nQUIT\r\n")
+            .unwrap();
+    }
+    assert_eq!(resp(&server.report, "STRLEN v"), ":1000000");
+    let readers = streams.into_iter().map(|stream| {
+        std::thread::spawn(move || std::io::copy(&mut &stream, &mut std::io::sink()).unwrap())
+    });
+    for reader in readers.collect::<Vec<_>>() {
+        assert!(reader.join().unwrap() > 8_000_000);
+    }
+    let status = std::fs::read_to_string(format!("/proc/{}/status", server.report["pid"])).unwrap();
+    let mut words = status.split_whitespace().skip_while(|it| *it != "VmHWM:");
+    let peak_kib: u64 = words.nth(1).unwrap().parse().unwrap();
+    assert!(peak_kib < 600 << 10, "{peak_kib} KiB");
+}

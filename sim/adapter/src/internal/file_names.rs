@@ -14,6 +14,7 @@ use crate::{FileName, Subject};
 pub struct FileNames {
     /// The engine, if it has a runner.
     engine: Option<&'static dyn Subject>,
+    free_prefix: Option<&'static str>,
 }
 
 impl FileNames {
@@ -21,7 +22,13 @@ impl FileNames {
     pub fn of(engine: &'static dyn Subject) -> Self {
         Self {
             engine: engine.runner().map(|_| engine),
+            free_prefix: engine.reader().and_then(|it| it.free_file_prefix()),
         }
+    }
+
+    /// Returns whether the engine only keeps `file` for reuse.
+    pub fn is_free(self, file: FileName) -> bool {
+        (self.free_prefix).is_some_and(|prefix| file.as_str().starts_with(prefix))
     }
 
     /// Returns the engine's own name for `file`, without a directory, if it has names of its own.

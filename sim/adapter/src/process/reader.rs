@@ -257,6 +257,13 @@ pub trait Reader: Sync {
         None
     }
 
+    /// Returns the start of the names of the files that the engine keeps for reuse. For triggers, a rename to such a
+    /// name is a removal, and a rename from one is a creation.
+    #[doc(hidden)]
+    fn free_file_prefix(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns whether a message between replicas forwards a client's request. The network
     /// duplicates such a message only if the engine [deduplicates](crate::Subject::deduplicates).
     fn forwards_request(&self, _bytes: &[u8]) -> bool {

@@ -156,6 +156,10 @@ impl Reader for SynodReader {
         Some("boots")
     }
 
+    fn free_file_prefix(&self) -> Option<&'static str> {
+        Some("reserve-")
+    }
+
     fn kinds(&self) -> &'static [&'static str] {
         &NAMES
     }

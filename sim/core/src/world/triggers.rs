@@ -257,9 +257,11 @@ fn matches_disk_op(names: FileNames, op: &DiskOp, kind: DiskTriggerOp, files: &s
         | (DiskTriggerOp::Sync, DiskOp::Sync(file))
         | (DiskTriggerOp::Remove, DiskOp::Remove(file))
         | (DiskTriggerOp::Truncate, DiskOp::Truncate { file, .. }) => is_selected(file),
-        (DiskTriggerOp::Rename, DiskOp::Rename { from, to }) => {
-            is_selected(from) || is_selected(to)
-        }
+        (_, DiskOp::Rename { from, to }) => match (names.is_free(*from), names.is_free(*to)) {
+            (true, false) => kind == DiskTriggerOp::Create && is_selected(to),
+            (false, true) => kind == DiskTriggerOp::Remove && is_selected(from),
+            _ => kind == DiskTriggerOp::Rename && (is_selected(from) || is_selected(to)),
+        },
         (DiskTriggerOp::SyncDir, DiskOp::SyncDir) => true,
         _ => false,
     }
@@ -269,6 +271,18 @@ fn matches_disk_op(names: FileNames, op: &DiskOp, kind: DiskTriggerOp, files: &s
 mod tests {
     use super::*;
     use synod_scenario::value::Keyword;
+
+    #[test]
+    fn the_reuse_of_a_file_counts_as_a_removal_and_a_creation() {
+        let names = FileNames::of(&synod_builtin::paxos::Synod);
+        let [free, log] = ["reserve-1", "log-1"].map(|name| FileName::new(name).unwrap());
+        for (from, to, expected) in [(free, log, "create"), (log, free, "remove")] {
+            for (word, kind) in DiskTriggerOp::WORDS {
+                let matches = matches_disk_op(names, &DiskOp::Rename { from, to }, *kind, "log");
+                assert_eq!(matches, *word == expected, "{word}");
+            }
+        }
+    }
 
     #[test]
     fn disk_trigger_matches_only_its_operation_and_files() {

@@ -285,6 +285,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/full-quorum-with-a-laggard",
         "storage/last-copy",
         "storage/late-writes",
+        "storage/neighbour-takes-the-disk",
         "storage/persistent-state",
         "storage/persistent-state-rots",
         "storage/reads-fail-at-boot",

@@ -20,6 +20,7 @@ struct Replicas {
     /// A write that is committed just before the next one.
     delayed: Option<Operation>,
     commit_millis: u64,
+    log: Vec<Vec<u8>>,
 }
 
 impl Replicas {
@@ -34,6 +35,7 @@ impl Replicas {
             is_disk_full: false,
             delayed: None,
             commit_millis: 0,
+            log: Vec::new(),
         };
         replicas.leader.raise_version(ClusterVersion::THIRD);
         replicas.run("SET lock 1 PX 8000");
@@ -44,6 +46,16 @@ impl Replicas {
     /// The leader's clock runs as fast as its bound allows.
     fn wait(&self, millis: u64) {
         self.micros.fetch_add(millis * 1001, Relaxed);
+    }
+
+    /// Replaces the leader with a new process, whose clock has this `id`.
+    fn restart(&mut self, id: u64) {
+        let clock = self.micros.clone();
+        self.leader = TimedStore::new(id, move || Duration::from_micros(clock.load(Relaxed)));
+        self.leader.raise_version(ClusterVersion::THIRD);
+        for operation in &self.log {
+            (self.leader).apply(CommandPosition::default(), operation, &mut Vec::new());
+        }
     }
 
     fn tick(&mut self) -> Result<Vec<u8>, CallError> {
@@ -63,6 +75,7 @@ impl Replicas {
             self.send(&delayed.to_call())?;
         }
         self.wait(self.commit_millis);
+        self.log.push(operation.to_vec());
         self.leader
             .apply(CommandPosition::default(), operation, &mut result);
         assert_eq!(result, apply(&mut self.follower, operation));
@@ -133,5 +146,28 @@ fn time_before_the_tick_of_another_node_does_not_count() {
     replicas.run("SET late 1 PX 8000");
     other.store = replicas.follower.clone();
     replicas.send(&other.poll().unwrap().to_call()).unwrap();
+    assert_eq!(replicas.run("PTTL late"), "8000");
+}
+
+#[test]
+fn downtime_counts_only_on_the_clock_of_the_last_tick() {
+    for (id, expected) in [(1, "3000"), (2, "8000")] {
+        let mut replicas = Replicas::with_lock();
+        replicas.wait(5000);
+        replicas.restart(id);
+        assert_eq!(replicas.leader.has_downtime(), id == 1);
+        assert_eq!(replicas.run("PTTL lock"), expected);
+    }
+}
+
+#[test]
+fn downtime_does_not_count_for_a_key_that_another_node_has_started() {
+    let (mut replicas, mut other) = (Replicas::with_lock(), TimedStore::default());
+    replicas.wait(5000);
+    replicas.run("SET late 1 PX 8000");
+    other.store = replicas.follower.clone();
+    replicas.send(&other.poll().unwrap().to_call()).unwrap();
+    replicas.restart(1);
+    assert!(!replicas.leader.has_downtime());
     assert_eq!(replicas.run("PTTL late"), "8000");
 }

@@ -98,6 +98,8 @@ mod tests {
 
     fn header(offset: usize, value: u64) -> Vec<u8> {
         let mut sector = vec![0; SECTOR];
+        // The number of each file in these tests whose number is read.
+        sector[16] = 1;
         sector[offset..offset + 8].copy_from_slice(&value.to_le_bytes());
         let sum = crc32_iscsi(&sector[4..]);
         sector[..4].copy_from_slice(&sum.to_le_bytes());

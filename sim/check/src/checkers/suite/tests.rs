@@ -96,7 +96,7 @@ fn led(only: Option<&str>) -> Suite {
         passes(&mut suite, &Event::Boot { node, boot: 1 });
         passes(&mut suite, &Event::NamesSynced { node, names });
         for file in &FILES[1..] {
-            assert!(sync(&mut suite, node.0, file, &test_files::promise((1, 0))).is_continue());
+            assert!(sync(&mut suite, node.0, file, &test_files::promise(1, (1, 0))).is_continue());
         }
         passes(&mut suite, &Event::Ready(node));
     }

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use synod_adapter::assert::collector::{self, Kind};
 use synod_adapter::assert::internal::knobs;
 use synod_adapter::ids::Node;
+use synod_adapter::internal::DiskFacts;
 use synod_adapter::internal::{Activity, Observation};
 use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
@@ -143,8 +144,10 @@ impl DynCluster<'_> {
             return;
         };
         if let Some(facts) = process.disk_facts(now, &input) {
-            facts.free_bytes = machine.disk.available_bytes();
-            facts.has_late_writes = self.config.has_late_writes;
+            *facts = Some(DiskFacts {
+                free_bytes: machine.disk.available_bytes(),
+                has_late_writes: self.config.has_late_writes,
+            });
         }
         if self.config.platform.limits_own_steps
             && let Some(system) = process.operating_system()

@@ -65,9 +65,10 @@ pub fn group(segment: u64, first: u32, group: u64, records: &[Vec<u8>]) -> Vec<(
 }
 
 /// Encodes the only sector of a promise file.
-pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
+pub fn promise(generation: u64, ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
     let mut sector = vec![0; SECTOR];
     sector[4..8].copy_from_slice(PROMISE_MAGIC);
+    sector[16..24].copy_from_slice(&generation.to_le_bytes());
     sector[32..40].copy_from_slice(&ballot.0.to_le_bytes());
     sector[48] = ballot.1;
     let sum = crc32_iscsi(&sector[4..]);

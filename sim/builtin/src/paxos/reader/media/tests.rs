@@ -156,8 +156,9 @@ fn rewriting_the_header_of_a_prepared_segment_discards_its_records() {
 }
 
 /// Encodes the header sector of a segment.
-fn header(cut: u64, provisional_since: u64) -> Vec<(u32, Vec<u8>)> {
+fn header(number: u64, cut: u64, provisional_since: u64) -> Vec<(u32, Vec<u8>)> {
     let mut sector = vec![0; SECTOR];
+    sector[16..24].copy_from_slice(&number.to_le_bytes());
     sector[40..48].copy_from_slice(&cut.to_le_bytes());
     sector[80..88].copy_from_slice(&provisional_since.to_le_bytes());
     vec![(0, sealed(sector))]
@@ -172,7 +173,7 @@ fn sealed(mut sector: Vec<u8>) -> Vec<u8> {
 #[test]
 fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
     let mut media = reader_with(&[LOG_1]);
-    synced(&mut media, "tmp-00000002", &header(2, 0));
+    synced(&mut media, "tmp-00000002", &header(2, 2, 0));
     let late = group(1, 3, 3, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media.clone(), LOG_1, &late).len(), 1);
     named(&mut media, &[LOG_1, LOG_2]);
@@ -185,7 +186,7 @@ const SNAPSHOT: DurableRecord = DurableRecord::Snapshot { below: 0 };
 /// segment 2. That log holds an accept for slot 4.
 fn reader_during_repair() -> SynodStorageReader {
     let mut media = reader_with(&[LOG_1]);
-    synced(&mut media, "tmp-00000002", &header(9, 2));
+    synced(&mut media, "tmp-00000002", &header(2, 9, 2));
     named(&mut media, &[LOG_1, LOG_2]);
     let salvaged = group(2, 1, 10, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media, LOG_2, &salvaged), []);
@@ -213,7 +214,7 @@ fn a_provisional_log_counts_only_once_its_snapshot_is_durable() {
 #[test]
 fn a_provisional_log_that_a_boot_has_removed_never_counts() {
     let mut media = reader_during_repair();
-    synced(&mut media, "tmp-00000003", &header(1, 0));
+    synced(&mut media, "tmp-00000003", &header(3, 1, 0));
     named(&mut media, &[LOG_1, LOG_3]);
     let next = group(3, 1, 2, &[accept_record(5, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media, LOG_3, &next), [found(5, b"abc")]);
@@ -223,7 +224,7 @@ fn a_provisional_log_that_a_boot_has_removed_never_counts() {
 #[test]
 fn a_provisional_log_counts_if_a_boot_continues_it_before_its_snapshot_is_durable() {
     let mut media = reader_during_repair();
-    synced(&mut media, "tmp-00000003", &header(10, 0));
+    synced(&mut media, "tmp-00000003", &header(3, 10, 0));
     assert_eq!(
         save(&mut media, 2, &[LOG_1, LOG_2, LOG_3]),
         [found(4, b"abc"), SNAPSHOT]
@@ -245,19 +246,19 @@ fn a_late_group_of_the_old_log_counts_only_until_the_snapshot_of_the_repair_is_d
 fn a_promise_counts_once_both_copies_are_synced() {
     let mut media = SynodStorageReader::default();
     let [a, b] = ["promise-a-00000001", "promise-b-00000001"];
-    assert_eq!(synced(&mut media, a, &promise((1, 0))), []);
-    assert_eq!(synced(&mut media, b, &promise((1, 0))), promised((1, 0)));
+    assert_eq!(synced(&mut media, a, &promise(1, (1, 0))), []);
+    assert_eq!(synced(&mut media, b, &promise(1, (1, 0))), promised((1, 0)));
     assert_eq!(named(&mut media, &[a, b]), []);
-    assert_eq!(synced(&mut media, a, &promise((5, 2))), []);
-    assert_eq!(synced(&mut media, b, &promise((5, 2))), promised((5, 2)));
-    let mut damaged = promise((6, 2));
+    assert_eq!(synced(&mut media, a, &promise(1, (5, 2))), []);
+    assert_eq!(synced(&mut media, b, &promise(1, (5, 2))), promised((5, 2)));
+    let mut damaged = promise(1, (6, 2));
     damaged[0].1[33] ^= 1;
     assert_eq!(
         synced(&mut media, a, &damaged),
         [],
         "the other copy still holds the previous promise"
     );
-    assert_eq!(synced(&mut media, b, &promise((6, 2))), promised((6, 2)));
+    assert_eq!(synced(&mut media, b, &promise(1, (6, 2))), promised((6, 2)));
 }
 
 #[test]
@@ -265,10 +266,10 @@ fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
     let mut media = SynodStorageReader::default();
     let [a, b, a2, b2] = PROMISE_FILES;
     named(&mut media, &[a, b]);
-    synced(&mut media, a, &promise((1, 0)));
-    assert_eq!(synced(&mut media, b, &promise((1, 0))), promised((1, 0)));
-    assert_eq!(synced(&mut media, a2, &promise((7, 1))), []);
-    assert_eq!(synced(&mut media, b2, &promise((7, 1))), []);
+    synced(&mut media, a, &promise(1, (1, 0)));
+    assert_eq!(synced(&mut media, b, &promise(1, (1, 0))), promised((1, 0)));
+    assert_eq!(synced(&mut media, a2, &promise(2, (7, 1))), []);
+    assert_eq!(synced(&mut media, b2, &promise(2, (7, 1))), []);
     assert_eq!(named(&mut media, &[a, b, a2, b2]), []);
     assert_eq!(named(&mut media, &[a2, b2]), promised((7, 1)));
 }
@@ -278,9 +279,9 @@ fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_na
     let mut media = SynodStorageReader::default();
     let [a, b, a2, b2] = PROMISE_FILES;
     named(&mut media, &[a, b]);
-    synced(&mut media, a, &promise((7, 1)));
-    assert_eq!(synced(&mut media, a2, &promise((6, 1))), []);
-    assert_eq!(synced(&mut media, b, &promise((7, 1))), promised((7, 1)));
+    synced(&mut media, a, &promise(1, (7, 1)));
+    assert_eq!(synced(&mut media, a2, &promise(2, (6, 1))), []);
+    assert_eq!(synced(&mut media, b, &promise(1, (7, 1))), promised((7, 1)));
     assert_eq!(
         named(&mut media, &[a, b]),
         [],
@@ -302,14 +303,18 @@ fn without_a_list_of_names_the_highest_complete_pair_counts() {
         ("promise-b-00000001", (1, 0)),
         ("promise-a-00000002", (7, 1)),
     ] {
-        synced(&mut media, file, &promise(ballot));
+        synced(
+            &mut media,
+            file,
+            &promise(file[10..].parse().unwrap(), ballot),
+        );
     }
     assert_eq!(
-        synced(&mut media, "promise-b-00000002", &promise((7, 1))),
+        synced(&mut media, "promise-b-00000002", &promise(2, (7, 1))),
         promised((7, 1))
     );
     assert_eq!(
-        synced(&mut media, "promise-a-00000003", &promise((7, 1))),
+        synced(&mut media, "promise-a-00000003", &promise(3, (7, 1))),
         [],
         "an incomplete pair does not lower the promise"
     );
@@ -333,7 +338,7 @@ fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_l
 fn a_late_group_stays_void_after_the_segment_that_voided_it_is_compacted() {
     let mut media = reader_with(&[LOG_1]);
     // A header of zeros cuts at group 0.
-    synced(&mut media, "tmp-00000002", &header(0, 0));
+    synced(&mut media, "tmp-00000002", &header(2, 0, 0));
     let late = group(1, 1, 1, &[accept_record(4, (3, 1), b"a")]);
     assert_eq!(synced(&mut media.clone(), LOG_1, &late).len(), 1);
     named(&mut media, &[LOG_1, LOG_2]);
