@@ -136,7 +136,7 @@ fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
         only: CheckFilter::only(["fencing-audit"]),
         ..Settings::default()
     };
-    let report = first_failure("storage/full-disk", 200, "fencing-audit", &settings);
+    let report = first_failure("storage/full-disk", 1200, "fencing-audit", &settings);
     fork(&report, " outlived the previous leader");
 }
 

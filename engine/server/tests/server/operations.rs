@@ -109,15 +109,7 @@ fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
     drop(server);
     run(dir, "inspect r1");
     for (prefix, offset) in [("promise-a", 40), ("snap-", 600), ("log-", 4096 + 40)] {
-        let is_written = |bytes: Vec<u8>| {
-            bytes
-                .iter()
-                .skip(offset / 512 * 512)
-                .take(4)
-                .any(|it| *it > 0)
-        };
-        let mut paths = files(dir, prefix).into_iter();
-        let path = paths.find(|it| is_written(fs::read(it).unwrap())).unwrap();
+        let path = files(dir, prefix).pop().unwrap();
         let intact = fs::read(&path).unwrap();
         let mut corrupt = intact.clone();
         corrupt[offset] ^= 1;

@@ -157,7 +157,7 @@ impl Reader for SynodReader {
     }
 
     fn free_file_prefix(&self) -> Option<&'static str> {
-        Some("reserve-")
+        Some("reserve")
     }
 
     fn kinds(&self) -> &'static [&'static str] {

@@ -201,7 +201,7 @@ fn session_failure_shows_the_requests_and_the_slot_being_applied() {
     let expected = [
         "(request 0 of session",
         "(request 1 of session",
-        "accepts slot 390",
+        "accepts slot 388",
     ];
     assert_explains(
         "storage/past-the-budget",

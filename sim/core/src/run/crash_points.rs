@@ -73,25 +73,29 @@ struct CrashSearch<'a> {
     on_progress: &'a mut dyn FnMut(&CrashSearchReport),
 }
 
-/// The steps that a pass injects crashes into. Where forks are slow, the acknowledgements come first, because
-/// a boot has hundreds of crash points at which no write can be lost.
+/// The steps that a pass injects crashes into. The urgent ones come first, because a boot or the preparation of
+/// free files has hundreds of crash points at which no write can be lost.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Steps {
     All,
-    Acknowledgements,
+    Urgent,
     Others,
 }
 
 impl Steps {
     /// `run` is the state after the step.
-    fn includes(self, stepped: &StepSummary, run: &Run<RunChecker>) -> bool {
-        let replies = stepped
-            .asked
-            .iter()
-            .any(|it| matches!(it, OutputSummary::Reply(..)));
-        self == Self::All
-            || (self == Self::Acknowledgements)
-                == (replies && !run.world.cluster().sent().is_empty())
+    fn includes(self, stepped: &StepSummary, run: &mut Run<RunChecker>) -> bool {
+        let config = &run.world.cluster().config;
+        let (names, is_boot_costly) = (config.file_names, config.platform.is_boot_costly);
+        let is_urgent = if is_boot_costly {
+            let mut asked = stepped.asked.iter();
+            asked.any(|it| matches!(it, OutputSummary::Reply(..)))
+                && !run.world.cluster().sent().is_empty()
+        } else {
+            let is_free = |class| matches!(class, FileClass::Files(stem) if names.is_free(stem));
+            !(windows(run).open(stepped.node)).any(|it| it.to.is_none() && is_free(it.class))
+        };
+        self == Self::All || (self == Self::Urgent) == is_urgent
     }
 }
 
@@ -115,8 +119,10 @@ impl CrashSearch<'_> {
         if base.record.verdict.is_failure() {
             return self.record_failure(Vec::new(), base);
         }
-        if self.spec.subject.declared_platform().is_boot_costly {
-            self.run_pass(Steps::Acknowledgements);
+        let subject = self.spec.subject;
+        let has_free_files = subject.reader().and_then(|it| it.free_file_prefix());
+        if subject.declared_platform().is_boot_costly || has_free_files.is_some() {
+            self.run_pass(Steps::Urgent);
             self.run_pass(Steps::Others);
         } else {
             self.run_pass(Steps::All);
@@ -185,14 +191,11 @@ impl CrashSearch<'_> {
                 && run.phase == Phase::Chaos
                 && event >= first
                 && self.is_targeted(stepped.node, event)
-                && steps.includes(&stepped, &run)
+                && steps.includes(&stepped, &mut run)
             {
                 self.crash_in_step(&copy, &stepped, (&mut before, changes), &mut pending);
             }
-            for (node, window) in ended
-                .into_iter()
-                .filter(|_| steps != Steps::Acknowledgements)
-            {
+            for (node, window) in ended {
                 let key = (node, window.class, window.from, window.to.is_some());
                 let crashes = pending.remove(&key).unwrap_or_default();
                 if self
@@ -200,7 +203,8 @@ impl CrashSearch<'_> {
                     .as_ref()
                     .is_none_or(|wanted| wanted.iter().any(|stretch| stretch.window == window))
                 {
-                    self.report.record_window(window, &crashes);
+                    self.report
+                        .record_window(window, &crashes, steps != Steps::Others);
                 }
             }
             (self.on_progress)(&self.report);

@@ -78,7 +78,7 @@ impl Budget<'_> {
         injected.is_victim(node)
             && (injected.permanent_loss(node).is_some()
                 || disk.misdirecting().is_some()
-                || !disk.corruptions().is_empty())
+                || !disk.corruptions_in_use(self.config.file_names).is_empty())
     }
 
     /// Returns whether `member` is present and not a victim.

@@ -3,6 +3,7 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::internal::ExitReport;
+use synod_adapter::internal::FileNames;
 use synod_adapter::time::Instant;
 use synod_check::reason::FailureReason;
 use synod_port::files::DiskOp;
@@ -48,6 +49,7 @@ pub(crate) struct StorageChecks {
     pub unexplained_halt: Option<UnexplainedHalt>,
     pub leaked_files: LeakedFiles,
     pub budget: BudgetCheck,
+    file_names: FileNames,
 }
 
 impl StorageChecks {
@@ -58,6 +60,7 @@ impl StorageChecks {
             unexplained_halt: None,
             leaked_files: LeakedFiles::default(),
             budget: BudgetCheck::default(),
+            file_names: config.file_names,
         }
     }
 
@@ -66,7 +69,8 @@ impl StorageChecks {
     pub fn refresh(&mut self, node: Node, disk: &Disk) -> bool {
         let was_corrupt = self.injected.has_damage(node);
         if was_corrupt {
-            self.injected.reconcile(node, &disk.corruptions());
+            self.injected
+                .reconcile(node, &disk.corruptions_in_use(self.file_names));
         }
         was_corrupt && !self.injected.has_damage(node)
     }

@@ -239,9 +239,9 @@ fn fault_affects_exactly_the_matching_messages() {
             None,
             fault,
         );
-        let world = fault_phase(3, 1, &[(600, 40, aim.clone())]);
+        let world = fault_phase(3, 1, &[(600, 50, aim.clone())]);
         let log = world.observer();
-        let selected = log.of(&kinds, 600, 640);
+        let selected = log.of(&kinds, 600, 650);
         let selected: Vec<_> = selected.map(|message| message.sent.number).collect();
         let hit = log.messages.iter().filter(|message| {
             message.sent.time < Instant(2_000_000_000) && !message.is_unaffected()

@@ -79,9 +79,9 @@ impl CrashSearchReport {
     }
 
     /// Records one occurrence of `window`, with the crashes injected into it.
-    pub(super) fn record_window(&mut self, window: IoWindow, crashes: &CrashCounts) {
+    pub(super) fn record_window(&mut self, window: IoWindow, crashes: &CrashCounts, is_new: bool) {
         let coverage = self.windows.entry(window).or_default();
-        coverage.seen += 1;
+        coverage.seen += u64::from(is_new);
         coverage.after.clear();
         for (sum, more) in coverage.crashes.iter_mut().zip(crashes) {
             *sum += more;

@@ -162,14 +162,25 @@ impl Disk {
     /// Returns the sorted ids of the corruptions that persist. A corruption ends when its sector is
     /// fully overwritten and synced, or its file is durably removed.
     pub fn corruptions(&self) -> Vec<CorruptionId> {
+        self.corruptions_in_use(FileNames::default())
+    }
+
+    /// Like [`corruptions`](Self::corruptions), without the first sector of a free file, which any reuse overwrites.
+    pub(crate) fn corruptions_in_use(&self, names: FileNames) -> Vec<CorruptionId> {
         if self.flaws == 0 {
             return Vec::new();
         }
-        let blocks = self
-            .files
-            .iter()
-            .flatten()
-            .flat_map(|file| file.durable_sectors());
+        let is_free = |id| {
+            let both = [&self.directory.visible, &self.directory.durable];
+            (both.iter()).all(|it| {
+                it.name_of(FileId(id))
+                    .is_some_and(|name| names.is_free(name))
+            })
+        };
+        let blocks = self.files.iter().zip(0..).flat_map(|(file, id)| {
+            let sectors = file.iter().flat_map(|file| file.durable_sectors());
+            sectors.filter(move |(index, _)| *index > 0 || !is_free(id))
+        });
         let mut flaws: Vec<CorruptionId> = blocks
             .filter_map(|(_, sector)| Some(corruption_of(sector)?.id))
             .collect();
