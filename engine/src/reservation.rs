@@ -140,6 +140,7 @@ impl Reservation {
         let is_due = next.limited_by != self.limited_by
             || self.room() > supply.room.max(next.room())
             || (next.room()..self.room()).contains(&supply.ceiling)
+            || has_halved(supply.ceiling, self.ceiling)
             || next.room() > self.room() + self.room() / STEP_DIVISOR
             || has_halved(self.snapshot_bytes, next.snapshot_bytes)
             || has_halved(self.window_bytes, next.window_bytes)

@@ -50,6 +50,14 @@ fn reservation_follows_the_state_in_large_steps() {
 }
 
 #[test]
+fn a_later_leader_learns_that_the_disks_have_space_again() {
+    let demand = demand(MIB, 0, 100, false);
+    let tight = settled(Reservation::default(), &demand, 64 * MIB);
+    assert_eq!(settled(tight, &demand, 100 * MIB), tight);
+    assert_eq!(settled(tight, &demand, 128 * MIB).ceiling, 128 * MIB);
+}
+
+#[test]
 fn full_disks_name_the_smallest_voter_and_limit_the_replies() {
     let full = settled(
         Reservation::default(),

@@ -36,7 +36,7 @@ impl<'a> RecoveryFork<'a> {
 
     /// Writes until the core has recovered. Returns the stall if that takes longer than `within`.
     ///
-    /// The audit ends without a result if a disk is too small, at a livelock, or at the run's event budget.
+    /// The audit ends without a result if a disk is too small or the stall is excused, at a livelock, or at the run's event budget.
     pub fn run(&self, sim: &mut DynSimulation<'_>, within: Span) -> Option<RecoveryStall> {
         let space_errors =
             |sim: &DynSimulation<'_>| sim.cluster.ctx.counters.effects[Effect::DiskFull as usize];
@@ -69,6 +69,9 @@ impl<'a> RecoveryFork<'a> {
         }
         if has_written {
             return Some(RecoveryStall::SilentVoter(self.silent_voter(&sim.cluster)?));
+        }
+        if sim.cluster.excuse_for_stall(self.core).is_some() {
+            return None;
         }
         let lagging = sim.cluster.inspector().describe_lagging(self.core, 0);
         Some(RecoveryStall::NoWrite(lagging))
