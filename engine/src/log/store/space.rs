@@ -185,6 +185,10 @@ impl OpenStore {
                 goal = both;
             }
         }
+        // A window that only waits for a compaction must not lift the budget.
+        let budget = pool
+            .budget_bytes
+            .filter(|it| *it >= budget_for(goal.room()));
         if self.log.window_in_use() > goal.window_bytes {
             goal.window_bytes = goal.window_bytes.max(old.window_bytes);
         }
@@ -205,9 +209,6 @@ impl OpenStore {
         if probe.flip(Bug::LogTakesSnapshotSpace, false, true) {
             required.pop();
         }
-        let budget = pool
-            .budget_bytes
-            .filter(|it| *it >= budget_for(goal.room()));
         disk.set_goals(Goals {
             window_bytes: goal.window_bytes,
             required,
