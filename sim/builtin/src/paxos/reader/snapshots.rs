@@ -95,7 +95,8 @@ impl Snapshots {
             if u64::from(*index) != partial.next
                 || !has_valid_checksum(SNAPSHOT_CHECKSUM_FLAG | number, *index, sector)
             {
-                return None;
+                // A reused file may have unsynced sectors from its last use behind the state.
+                break;
             }
             partial.next += 1;
         }

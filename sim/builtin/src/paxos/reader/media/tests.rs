@@ -200,7 +200,11 @@ fn save(media: &mut SynodStorageReader, number: u64, segments: &[&str]) -> Vec<D
     first[4..9].copy_from_slice(b"SSN1\x01");
     let (new, snapshot) = (format!("new-{number:08}"), format!("snap-{number:08}"));
     synced(media, &new, &[(0, sealed(first))]);
-    synced(media, &new, &group(1 << 63 | number, 1, 1, &[vec![7]]));
+    let (state, old_content) = (
+        group(1 << 63 | number, 1, 1, &[vec![7]]),
+        group(1, 2, 1, &[vec![7]]),
+    );
+    synced(media, &new, &[state, old_content].concat());
     named(media, &[segments, &[&snapshot]].concat())
 }
 
