@@ -421,7 +421,11 @@ impl FilePool {
             Err(DiskError::NotFound) if is_free(to) => &[],
             // After `NotFound`, an earlier attempt has taken effect, or the owner removes the name.
             Ok(_) | Err(DiskError::NotFound) => &[to],
-            Err(DiskError::NoSpace) => &[from],
+            Err(DiskError::NoSpace) => {
+                // Without its goal, a free file would count as a surplus.
+                file.goal = FileClass::of(to).map(|class| class.goal(file.length));
+                &[from]
+            }
             Err(DiskError::Io | DiskError::Exists) => {
                 file.is_discarded = true;
                 &[from, to]
