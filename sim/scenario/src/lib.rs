@@ -81,6 +81,7 @@ pub mod plan;
 mod planned_fault;
 pub mod problem;
 mod prune;
+mod repeats;
 pub mod schema;
 mod select;
 mod settings;

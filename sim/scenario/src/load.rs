@@ -24,7 +24,7 @@ use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
-use crate::{check, prune, validate_keys};
+use crate::{check, prune, repeats, validate_keys};
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]
@@ -223,6 +223,11 @@ fn read_cell<'i>(
     }
     crate::subject_form::spell_scalars(document.get_mut());
     let whole = document.clone();
+    let turns = match repeats::unroll(document.get_mut()) {
+        Ok(turns) => turns,
+        Err(problem) => return Err([problems, vec![problem]].concat()),
+    };
+    problems.extend(respell(document.get_mut(), names));
     // A reproducer stays readable after its engine has dropped a knob, or has narrowed its range.
     let is_reproducer = document.get_ref().contains_key("repro");
     let knobs = crate::knobs::take_values(
@@ -239,6 +244,9 @@ fn read_cell<'i>(
     if problems.is_empty() {
         let mut file = FileForm::read(document).map_err(|error| vec![error])?;
         file.knobs.values = knobs;
+        for (step, turns) in file.step.iter_mut().zip(turns) {
+            step.get_mut().turns = turns;
+        }
         let clock_demands = lint::subject::clock_demands(&file, source);
         let scenario = check::check(name, file, source, warnings)?;
         let content_hash = content_hash(whole.get_ref(), &scenario);
@@ -259,7 +267,9 @@ fn read_cell<'i>(
             clock_demands,
         });
     }
-    if prune::prune(document.get_mut(), &problems)
+    // Pruning would separate the steps from their conditions.
+    if turns.iter().all(Vec::is_empty)
+        && prune::prune(document.get_mut(), &problems)
         && let Ok(file) = FileForm::read(document)
     {
         problems.extend(check::check_partly(name, file, source));

@@ -173,6 +173,8 @@ pub struct Step {
     pub verb: Verb,
     /// The step's line in its file. In a reproducer, the line in the original scenario.
     pub line: u32,
+    /// The conditions under which a seed has this round of a repeated step.
+    pub turns: Vec<crate::repeats::Turn>,
 }
 
 /// The start time of a step.

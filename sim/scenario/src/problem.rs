@@ -64,8 +64,11 @@ impl Problem {
 }
 
 /// Sorts problems into source order, after those that concern the whole file.
-pub(super) fn sort_by_position(problems: &mut [Problem]) {
+pub(super) fn sort_by_position(problems: &mut Vec<Problem>) {
     problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
+    // Each round of a repeated step has the same problems.
+    let mut seen = std::collections::BTreeSet::new();
+    problems.retain(|it| seen.insert(format!("{it:?}")));
 }
 
 /// Converts the text of a deserialization error. This crate's errors are a [`Diagnostic`] on three

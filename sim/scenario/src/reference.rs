@@ -293,6 +293,7 @@ fn value_type(key: &Key, parent: &str) -> String {
         ValueKind::Table(table) if is_trigger(table) => link("trigger", "Triggers"),
         ValueKind::Table(_) if parent.is_empty() => link("section", &heading(key, parent)),
         ValueKind::Table(_) => link("table", &heading(key, parent)),
+        ValueKind::Tables(table) if table.keys.is_empty() => "list of steps".to_owned(),
         ValueKind::Tables(_) => link("list of tables", &heading(key, parent)),
         ValueKind::ReplicasOr(_) | ValueKind::WordsOr(..) => {
             unreachable!("only actions have a short form, and each has its own section")

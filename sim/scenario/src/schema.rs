@@ -252,6 +252,9 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
             json!({ "anyOf": [reference(TRIGGER)] })
         }
         ValueKind::Table(nested) => table(nested, names),
+        ValueKind::Tables(nested) if nested.keys.is_empty() => {
+            json!({ "$ref": "#/properties/step" })
+        }
         ValueKind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
         ValueKind::ReplicasOr(nested) => {
             json!({ "anyOf": [reference(SELECTION), table(nested, names)] })

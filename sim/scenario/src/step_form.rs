@@ -13,6 +13,7 @@ use crate::form::{Maybe, form};
 use crate::kinds;
 use crate::plan::HealScope;
 use crate::problem::Problem;
+use crate::repeats::Turn;
 use crate::select::ReplicaSelection;
 use crate::units::Time;
 use crate::value::{Keyword, Ranged};
@@ -42,6 +43,8 @@ form!(
         /// The keys with which `invoke` addresses one replica.
         #[serde(skip)]
         route: Maybe<FaultTemplate>,
+        #[serde(skip)]
+        turns: Vec<Turn>,
     }
 );
 

@@ -14,6 +14,7 @@ use crate::keys::{NEMESIS_FAULT, STEP};
 use crate::kinds::Trait;
 use crate::model::{Invoke, Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
+use crate::repeats::least_replicas;
 use crate::select::{ALL, ReplicaSelection, client};
 use crate::step_form::{NemesisFaultForm, StepForm};
 use crate::value::Ranged;
@@ -89,9 +90,10 @@ impl StepConverter<'_> {
     /// Converts the steps that follow `setup`, and omits those that have no valid action.
     pub(crate) fn script(
         &mut self,
-        forms: Vec<Spanned<StepForm>>,
+        mut forms: Vec<Spanned<StepForm>>,
         setup: &[FaultTemplate],
     ) -> Vec<Step> {
+        forms.retain(|form| least_replicas(&form.get_ref().turns) <= self.largest);
         for form in &forms {
             if let Some(invoke) = &form.get_ref().invoke {
                 self.invoked.extend(client(&invoke.get_ref().client));
@@ -107,11 +109,14 @@ impl StepConverter<'_> {
             return Vec::new();
         }
         let numbers = self.numbers(&forms, setup);
-        forms
-            .into_iter()
-            .zip(numbers)
-            .filter_map(|(form, number)| self.step(form, number))
-            .collect()
+        let smallest = self.replicas;
+        let convert = |(form, number): (Spanned<StepForm>, _)| {
+            self.replicas = smallest.max(least_replicas(&form.get_ref().turns));
+            self.step(form, number)
+        };
+        let steps = forms.into_iter().zip(numbers).filter_map(convert).collect();
+        self.replicas = smallest;
+        steps
     }
 
     /// Assigns the step numbers. A step without a `number` key gets its position, or the next
@@ -240,6 +245,7 @@ impl StepConverter<'_> {
             hold: form.hold.map(Spanned::into_inner),
             line,
             verb: verb?,
+            turns: form.turns,
         })
     }
 

@@ -1,7 +1,7 @@
 //! The keys of the script (`[[step]]`) and of the nemesis. Both also accept every fault.
 
 use super::faults::TARGET;
-use super::{MS, TIME, TIME_MAX};
+use super::{COUNT, MS, TIME, TIME_MAX};
 use crate::client_steps::OPERATIONS;
 use crate::fault::FaultBudget;
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
@@ -27,6 +27,18 @@ const STEP_KEYS: &[Key] = keys! {
     ///
     /// Default: until a `heal`, `restart` or `resume` step ends the fault, or until the heal
     "hold": TIME;
+
+    /// The number of times that the step or the group runs. `after` then delays each round, and `at` only the
+    /// first. A reproducer has the rounds as single steps.
+    ///
+    /// Default: `1`
+    "repeat": COUNT;
+
+    /// Runs the step or the group once for each of these replicas, in turn: `"all"` or a list of names. In its
+    /// values, `"each"` stands for the current replica.
+    ///
+    /// Default: the step runs once
+    "each": ValueKind::Replicas;
 
     /// A unique number that keys the step's random decisions, so that they stay the same when other
     /// steps are removed. At most 30,000 if there is a nemesis.
@@ -116,7 +128,19 @@ const STEP_KEYS: &[Key] = keys! {
     /// sleep = "500ms"
     /// ```
     "sleep": TIME, action(&["wait"]);
+
+    /// Runs a group of steps, so that `repeat` and `each` apply to them together. Groups may be nested.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// each = "all"
+    /// steps = [{ stop = "each", hold = "100ms" }, { expect = { ready = "each" } }]
+    /// ```
+    "steps": ValueKind::Tables(&GROUP), action(&["group", "sequence"]);
 };
+
+/// Stands for [`STEP`] within that table. A group is unrolled before its keys are validated.
+pub static GROUP: Table = Table::new("a step of a group", &[]);
 
 static INVOKE: Table = Table::new(
     "a key of `invoke`",

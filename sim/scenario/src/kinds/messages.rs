@@ -34,7 +34,7 @@ kinds! {
     /// hold = "5s"
     /// duplicate = { kind = "accept", rate = "50%", later = "200ms" }
     /// ```
-    "duplicate": ValueKind::Table(&DUPLICATE), action(&["dup", "repeat"]) => {
+    "duplicate": ValueKind::Table(&DUPLICATE), action(&["dup"]) => {
         class: Some(FaultClass::Network),
         traits: &[Network],
         lint: lint_rate,

@@ -1,6 +1,8 @@
 //! Expands a scenario and a seed into a plan: resolves every range and pick, and fills in the
 //! defaults of omitted keys.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
 
@@ -12,6 +14,7 @@ use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
 use crate::plan::rng::{PlanKey, PlanRng};
 use crate::plan::{Heal, Plan, Route, Step, TimedFault, Verb, When, timeline};
+use crate::repeats::Turn;
 use crate::settings::engine::engine_settings;
 use crate::settings::{checks, clock, cluster, draw_or, phases, workload};
 use crate::value::Choice;
@@ -155,7 +158,18 @@ fn steps(
     script: &mut Vec<Step>,
     timed: &mut Vec<TimedFault>,
 ) {
+    let mut counts = BTreeMap::new();
     for step in &scenario.steps {
+        let is_taken = |turn: &Turn| match turn {
+            Turn::Replica(node) => targets.all.contains(node),
+            Turn::Round { key, count, round } => {
+                let draw = || dice.stream(PlanKey::Rounds, *key).unsigned(count);
+                round.unsigned_abs() < *counts.entry(*key).or_insert_with(draw)
+            }
+        };
+        if !step.turns.iter().all(is_taken) {
+            continue;
+        }
         let (number, ordinal) = (step.number, usize::from(step.number.0));
         let mut die = dice.stream(PlanKey::StepTime, ordinal);
         let when = match &step.when {

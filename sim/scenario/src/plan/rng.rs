@@ -65,6 +65,8 @@ pub enum PlanKey {
     StepTime = 38,
     /// The parameters of a step's action. The ordinal is the step's number.
     StepFault = 39,
+    /// The count of a `repeat`. The ordinal is its position among those keys.
+    Rounds = 153,
     /// The interval between the faults of the nemesis.
     Every = 40,
     /// The kind, duration and targets of a nemesis fault. The ordinal is its position in time.
