@@ -70,7 +70,8 @@ enum Body {
 /// 2. At each boot it calls [`new`](Self::new), and then [`step`](Self::step) with [`Input::Boot`].
 /// 3. It calls `step` for each frame and disk completion, and with [`Input::Deadline`] once the
 ///    time from [`deadline`](Self::deadline) is reached. It performs the outputs of each step.
-/// 4. It drops the node after [`Output::Halt`] or at any other time. No shutdown is needed.
+/// 4. It drops the node after [`Output::Halt`] or at any other time. Only a leader
+///    gains from [`prepare_to_stop`](Self::prepare_to_stop).
 ///
 /// A node never blocks. It sends nothing until it has recovered its files and made its new
 /// incarnation durable. It drops invalid frames and counts them in [`DropCounts`].
@@ -106,6 +107,8 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     has_reported_low_space: bool,
     /// Whether the running step cannot have given the store any work.
     skips_poll: bool,
+    /// Set once the host [prepares to stop](Self::prepare_to_stop).
+    stops_at: Option<Mono>,
     drops: DropCounts,
     /// Empty between steps, as is `buffer`.
     effects: Effects,
@@ -170,6 +173,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             boots: None,
             has_reported_low_space: false,
             skips_poll: false,
+            stops_at: None,
             drops: DropCounts::default(),
             effects: Effects::default(),
             buffer: Vec::new(),
@@ -773,6 +777,7 @@ mod keepalive;
 mod operator;
 mod peer_identity;
 mod persistent;
+mod shutdown;
 mod snapshot_io;
 #[cfg(test)]
 mod tests;

@@ -39,8 +39,6 @@ use crate::status::NodeStatus;
 const QUEUED_CHUNKS: usize = 128;
 /// The stack of the state machine's thread: the usual size for a main thread, on which a sweep runs it.
 const STACK_BYTES: usize = 8 << 20;
-/// How long a leader that shuts down waits for its successor.
-const HANDOVER: Duration = Duration::from_secs(2);
 
 /// The reason why a node stopped without an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -252,17 +250,11 @@ impl HostHandle {
         self.ask(ask).await?
     }
 
-    /// Keeps the node from leading until its next start. If it leads, waits up to 2 s until it
-    /// knows its successor. Needs a tokio runtime.
+    /// Keeps the node from leading until its next start. If it leads, waits until it knows its successor,
+    /// for up to three maximum election timeouts. Needs a tokio runtime.
     pub async fn hand_over(&self) {
-        let has_successor = |status: NodeStatus| status.leader.is_some() && !status.is_leader();
-        let wait = async {
-            while !self.status().await.is_none_or(has_successor) {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        };
-        if self.ask(Command::Resign).await == Some(true) {
-            let _ = tokio::time::timeout(HANDOVER, wait).await;
+        while self.ask(Command::Resign).await == Some(false) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
 
@@ -463,7 +455,7 @@ impl HostBuilder {
         let files = Files::new(self.dir).with_flush(manifest.flush.unwrap_or_default());
         let threads = DiskThreads::start(files, &done)?;
         let mut event_loop = EventLoop::new(
-            (node, self.options.policy),
+            node,
             (manifest.clone(), own_version),
             (
                 transport.clone(),

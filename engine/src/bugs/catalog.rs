@@ -1067,4 +1067,12 @@ bugs! {
         "persistent-memory", "safety-agreement", "hard",
         "If the switch is corrupt, recovery takes the first header instead of the later one.",
         "synthetic (written from the engine's source alone)";
+    StopSkipsHandover = "stop-skips-handover",
+        "leader-election-leases", "liveness", "easy",
+        "A leader that is asked to stop exits before its successor has taken over.",
+        "synthetic (the transfer of Raft thesis 3.10 is not awaited)";
+    StopWaitsForEver = "stop-waits-for-ever",
+        "leader-election-leases", "liveness", "easy",
+        "A leader that is asked to stop waits for its successor without a timeout.",
+        "synthetic (an unbounded wait)";
 }

@@ -107,10 +107,11 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     pub fn set_policy(
         &mut self,
         now: Now,
-        policy: Policy,
+        mut policy: Policy,
         out: &mut impl Sink,
     ) -> Result<(), PolicyError> {
         policy.validate()?;
+        policy.may_lead &= self.stops_at.is_none();
         self.options.policy = policy.clone();
         self.operate(now, out, |replica, _| replica.set_policy(now, policy))
             .unwrap_or(Ok(()))

@@ -170,7 +170,7 @@ pub(crate) struct EventLoop<M: StreamingStateMachine, P: Probe> {
 
 impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> EventLoop<M, P> {
     pub(crate) fn new(
-        (node, policy): (Node<M, P>, synod_engine::leadership::Policy),
+        node: Node<M, P>,
         (manifest, own_version): (Manifest, synod_engine::membership::MachineVersion),
         (transport, disk, inboxes): (Arc<dyn Transport>, DiskThreads, Inboxes),
         (max_clients, max_request_bytes): (usize, usize),
@@ -189,7 +189,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             notifications: Vec::new(),
             halt: None,
         };
-        let operator = Operator::new(&manifest, own_version, policy);
+        let operator = Operator::new(&manifest, own_version);
         let refusal_rate = (Instant::now(), 0);
         Self {
             node,

@@ -5,7 +5,7 @@ use std::io;
 use synod_engine::ids::Slot;
 use synod_engine::internal::first_machine_version;
 use synod_engine::io::Input;
-use synod_engine::leadership::{Policy, TransferError};
+use synod_engine::leadership::TransferError;
 use synod_engine::membership::{
     ChangeError, ChangeProgress, ClusterVersion, MachineVersion, MembershipChange,
 };
@@ -62,7 +62,6 @@ impl StateStream {
 /// The state that operators' requests and the node's own upkeep need.
 pub(super) struct Operator {
     cluster: ClusterName,
-    policy: Policy,
     /// See [`Manifest::version`].
     own_version: ClusterVersion,
     /// The machine version to which this node raises the cluster by itself.
@@ -75,14 +74,9 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    pub(super) fn new(
-        manifest: &Manifest,
-        own_machine_version: MachineVersion,
-        policy: Policy,
-    ) -> Self {
+    pub(super) fn new(manifest: &Manifest, own_machine_version: MachineVersion) -> Self {
         Self {
             cluster: manifest.cluster.id,
-            policy,
             own_version: ClusterVersion(manifest.version).min(ClusterVersion::LATEST),
             own_machine_version,
             client_delay: None,
@@ -172,17 +166,16 @@ impl Operator {
         std::mem::replace(&mut self.was_removed, is_removed) && is_removed
     }
 
-    /// Vetoes the node's leadership. Returns whether it leads, and another voter will take over.
+    /// Prepares the node to stop, which makes it unready. Returns whether it may stop.
     pub(super) fn resign<M: StreamingStateMachine, P: Probe>(
         &mut self,
         node: &mut Node<M, P>,
         now: Now,
         out: &mut Router,
     ) -> bool {
-        (self.is_resigned, self.policy.may_lead) = (true, false);
-        let transfer = node.transfer_leadership(now, None, out);
-        let _ = node.set_policy(now, self.policy.clone(), out);
-        matches!(transfer, Ok(_) | Err(TransferError::InProgress(_)))
+        self.is_resigned = true;
+        node.prepare_to_stop(now, out);
+        node.may_stop(now.mono)
     }
 
     pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
