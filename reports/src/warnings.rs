@@ -27,7 +27,14 @@ pub const UNFINISHED_AUDIT: &str = "warning:unfinished-audit";
 /// The key that counts the messages that a queue has delivered again after several successful acks, without a fault.
 pub const IGNORED_ACKS: &str = "warning:ignored-acks";
 
+/// The key that counts the processes that were killed at the end of their grace period, without another fault.
+pub const MISSED_GRACE: &str = "warning:missed-grace-period";
+
 const EXPLANATIONS: &[(&str, &str)] = &[
+    (
+        MISSED_GRACE,
+        "a replica that was asked to stop was killed at the end of its grace period, although no other fault was in effect",
+    ),
     (
         IGNORED_ACKS,
         "the queue kept delivering a message again after its acks had succeeded, so it may never become empty; \

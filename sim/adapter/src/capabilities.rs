@@ -118,6 +118,10 @@ capabilities! {
     /// has changed since the last snapshot. The `snapshot` fault requires this.
     snapshots_when_asked = false;
 
+    /// Whether a replica shuts down on [`Input::Stop`], and then reports [`Process::has_exited`]. If not, the
+    /// `stop` fault ends its process at once.
+    stops_when_asked = false;
+
     /// Whether the engine takes [`OperatorCommand::Reconfigure`]. Scenarios with spare
     /// machines or membership changes require this.
     reconfigures = false;

@@ -102,6 +102,9 @@ pub enum Input<'a> {
     /// An operator asks this replica to take a snapshot. Delivered only if
     /// [`Subject::snapshots_when_asked`] is true.
     Snapshot,
+    /// The replica is asked to shut down, as by `SIGTERM`, possibly before it is ready. It gets its other
+    /// inputs until it [has exited](Process::has_exited). Delivered only if [`Subject::stops_when_asked`] is true.
+    Stop,
     /// An operator asks this replica to change the cluster's members, version or leader. Delivered
     /// only while the replica is ready, and only if the [`Subject`] declares that it takes the command.
     Operator(&'a OperatorCommand),
@@ -184,6 +187,14 @@ pub trait Process {
     /// The simulator calls this between steps to fork a run. With `None`, it re-runs the prefix or
     /// reboots replicas from their disks instead, and skips `fencing-audit` and branching.
     fn fork(&self) -> Option<Box<dyn Process>>;
+
+    /// Returns whether the process has finished its shutdown. It then ends as in a kill, so only its completed
+    /// writes are certain to survive.
+    ///
+    /// The simulator calls this after every step from [`Input::Stop`] on, once the step's outputs are performed.
+    fn has_exited(&self) -> bool {
+        false
+    }
 
     /// Returns the voter whose disk keeps the state from growing, if there is one.
     #[doc(hidden)]

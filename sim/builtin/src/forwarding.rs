@@ -216,6 +216,7 @@ impl Subject for Forwarding {
     fn capabilities(&self) -> Capabilities {
         let mut it = Capabilities::default();
         it.campaigns_when_asked = true;
+        it.stops_when_asked = true;
         it.reads_wall_clock = false;
         it.snapshots_when_asked = true;
         it.has_leases = true;
@@ -460,6 +461,10 @@ impl Process for Replica {
             engine: self.engine.fork()?,
             front: self.front.clone(),
         }))
+    }
+
+    fn has_exited(&self) -> bool {
+        self.engine.has_exited()
     }
 
     fn space_limited_by(&self) -> Option<Node> {

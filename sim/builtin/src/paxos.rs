@@ -146,6 +146,7 @@ impl Subject for Synod {
         it.campaigns_when_asked = true;
         it.transfers_leadership = true;
         it.snapshots_when_asked = true;
+        it.stops_when_asked = true;
         it.has_leases = true;
         it.has_persistent_memory_log = true;
         it.reconfigures = true;
@@ -357,6 +358,7 @@ struct EngineProcess<P: FactSource> {
     /// The answer to the operator's last command.
     command_result: Option<operator::Answer>,
     halt: Option<io::Halt>,
+    has_exited: bool,
     /// The facts about the disk, and when a fault may have changed them unnoticed.
     disk: (Option<DiskFacts>, u64),
 }
@@ -403,6 +405,7 @@ fn new_process<P: FactSource>(
         memory: Vec::new(),
         command_result: None,
         halt: None,
+        has_exited: false,
         disk: Default::default(),
     })
 }
@@ -461,6 +464,10 @@ impl<P: FactSource> EngineProcess<P> {
                 self.command_result = operator::execute(node, now, command, &mut sink);
                 return;
             }
+            Input::Stop => {
+                let (node, _, mut sink) = self.parts(out);
+                return node.prepare_to_stop(now, &mut sink);
+            }
             Input::Deadline => io::Input::Deadline,
             Input::Disk { op, result } => io::Input::Disk { op, result },
             // The engine uses datagrams, so it gets no connection events.
@@ -500,13 +507,19 @@ impl<P: FactSource> Process for EngineProcess<P> {
             (_, input) => input,
         };
         self.step_node(now, input, out);
+        self.has_exited = self.node.may_stop(Mono(now.mono));
         if let Some(file) = &mut self.state_file {
             file.poll(self.node.machine_mut(), out);
         }
     }
 
     fn deadline(&self) -> Option<u64> {
-        self.node.deadline().map(|mono| mono.0)
+        let deadlines = self.node.deadline().into_iter().chain(self.node.stops_at());
+        deadlines.min().map(|mono| mono.0)
+    }
+
+    fn has_exited(&self) -> bool {
+        self.has_exited
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {

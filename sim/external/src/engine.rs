@@ -219,6 +219,7 @@ impl Subject for Engine {
         it.is_slow = self.0.handshake.suite == Suite::Short;
         it.has_leader = self.0.handshake.leader;
         it.campaigns_when_asked = self.takes(CommandName::Campaign);
+        it.stops_when_asked = self.takes(CommandName::Stop);
         it.snapshots_when_asked = self.takes(CommandName::Snapshot);
         it.transfers_leadership = self.takes(CommandName::Transfer);
         it.changes_voters = self.takes(CommandName::Reconfigure);

@@ -164,6 +164,7 @@ pub(crate) enum Operation {
 pub(crate) enum CommandName {
     Campaign,
     Snapshot,
+    Stop,
     Transfer,
     Reconfigure,
 }

@@ -124,6 +124,8 @@ pub(crate) enum Notice<'a> {
     Campaign,
     /// The operator asks the replica to take a snapshot.
     Snapshot,
+    /// The operator asks the replica to shut down, and then to send `exit`.
+    Stop,
     /// The operator asks the leader to hand over to the replica `to`.
     Transfer { to: String },
     /// The operator asks the leader for these voters. The other replicas become learners.
@@ -205,6 +207,8 @@ pub(crate) enum Command {
     },
     /// With `files` storage, reports that recovery has finished. It is ignored otherwise.
     InitOk,
+    /// Ends the shutdown for which `stop` has asked.
+    Exit,
     /// Stops the replica.
     Halt {
         reason: String,

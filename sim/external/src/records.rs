@@ -97,6 +97,11 @@ impl RecordStore {
         self.writes_started + u64::from(!self.next_write.is_empty())
     }
 
+    /// Returns whether every sync so far is durable.
+    pub fn is_idle(&self) -> bool {
+        self.writes_needed() <= self.writes_durable
+    }
+
     /// Moves the log events that no longer wait to `into`.
     pub fn take_events(&mut self, into: &mut Vec<LogEvent>) {
         let held = &mut self.held_events;

@@ -23,6 +23,13 @@ use crate::records::{Change, RecordStore};
 use crate::transcript::{self, Line};
 use crate::workload;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shutdown {
+    NotAsked,
+    Asked,
+    Done,
+}
+
 /// A replica whose logic runs in a child process.
 pub(crate) struct Replica {
     engine: &'static Declared,
@@ -40,6 +47,7 @@ pub(crate) struct Replica {
     /// The time of the running step, if that handles `timer`.
     timer_at: Option<u64>,
     is_ready: bool,
+    shutdown: Shutdown,
     /// The number of steps whose outcome the injected bug has changed.
     bug_triggers: u64,
     /// The line for the child. It is kept to save an allocation per step.
@@ -61,6 +69,7 @@ impl Replica {
             deadline: None,
             timer_at: None,
             is_ready: false,
+            shutdown: Shutdown::NotAsked,
             bug_triggers: 0,
             line: Vec::new(),
         }
@@ -104,8 +113,11 @@ impl Replica {
         }
     }
 
-    /// Runs a step of the child with this input. Inputs before `init` are dropped.
+    /// Runs a step of the child with this input. Inputs before `init` and after `exit` are dropped.
     fn send(&mut self, src: &str, now: Now, body: impl Serialize, out: &mut Vec<Output>) {
+        if self.shutdown == Shutdown::Done {
+            return self.deadline = None;
+        }
         Envelope::new(src, &self.name, now, body).write(&mut self.line);
         self.exchange(out);
     }
@@ -192,6 +204,17 @@ impl Replica {
                 return Ok(ControlFlow::Break(()));
             }
             (Command::InitOk, _) => self.report_ready(out),
+            (Command::Exit, _) if self.shutdown == Shutdown::NotAsked => {
+                let reason = "the replica sent `exit` without a `stop`".to_owned();
+                self.emit(
+                    Output::Halt {
+                        reason,
+                        damaged: false,
+                    },
+                    out,
+                );
+            }
+            (Command::Exit, _) => self.shutdown = Shutdown::Done,
             (Command::Halt { reason, damaged }, _) => {
                 self.emit(Output::Halt { reason, damaged }, out);
             }
@@ -303,6 +326,11 @@ impl Process for Replica {
                 self.send(SIMULATOR, now, Notice::Disconnected { peer }, out);
             }
             Input::Campaign => self.send(SIMULATOR, now, Notice::Campaign, out),
+            Input::Stop if self.child.is_none() => self.shutdown = Shutdown::Done,
+            Input::Stop => {
+                self.shutdown = Shutdown::Asked;
+                self.send(SIMULATOR, now, Notice::Stop, out);
+            }
             Input::Snapshot => self.send(SIMULATOR, now, Notice::Snapshot, out),
             Input::Operator(OperatorCommand::TransferLeadership(to)) => {
                 let to = to.to_string();
@@ -333,6 +361,10 @@ impl Process for Replica {
 
     fn deadline(&self) -> Option<u64> {
         self.deadline
+    }
+
+    fn has_exited(&self) -> bool {
+        self.shutdown == Shutdown::Done && self.records.as_ref().is_none_or(RecordStore::is_idle)
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {

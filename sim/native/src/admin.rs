@@ -25,6 +25,7 @@ enum Purpose {
     Operator(Task),
     Maintenance(FaultNumber),
     Recovery,
+    Stop,
     Digest(DigestOutput),
 }
 
@@ -32,7 +33,7 @@ enum Purpose {
 struct RunningCommand {
     key: &'static str,
     process: ProcessId,
-    /// On the kernel's clock. A recovery has none, because half of one may do harm.
+    /// On the kernel's clock. A recovery has none, because half of one may do harm, and neither has a stop.
     deadline: Option<u64>,
     purpose: Purpose,
     log: ServerLog,
@@ -148,6 +149,26 @@ impl AdminCommands {
         Ok(())
     }
 
+    /// Starts the command that stops the server, if the server file has one. The grace period limits it.
+    pub fn start_stop(
+        &mut self,
+        kernel: &mut Kernel,
+        local: Placeholders<'_>,
+        out: &mut Vec<Output>,
+    ) -> Result<(), RunnerError> {
+        if let Some(template) = &local.file.stop.command {
+            out.push(note("runs `stop.command`"));
+            self.running.push(RunningCommand {
+                key: "stop.command",
+                process: kernel.start(&local.program(template)?, fs::TEMPORARY)?,
+                deadline: None,
+                purpose: Purpose::Stop,
+                log: ServerLog::default(),
+            });
+        }
+        Ok(())
+    }
+
     /// Logs the output of `process`. Returns `false` if that is no command.
     pub fn on_output(
         &mut self,
@@ -204,6 +225,8 @@ impl AdminCommands {
                     ("maintenance.", Some(Observation::Maintained(fault)))
                 }
                 Purpose::Recovery => ("operator.", None),
+                // A server may exit before it has answered. A command that fails shows as a missed grace period.
+                Purpose::Stop => continue,
                 Purpose::Digest(output) => (
                     "",
                     Some(Observation::LocalState(

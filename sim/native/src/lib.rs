@@ -58,6 +58,7 @@ mod startup;
 mod status;
 mod step;
 mod step_cache;
+mod stop;
 #[cfg(test)]
 mod tests;
 mod trace;

@@ -63,6 +63,8 @@ pub(crate) struct Machine {
     /// On the kernel's clock.
     deadline: Option<u64>,
     is_ready: bool,
+    /// Whether the server was asked to stop.
+    is_stopping: bool,
 }
 
 impl Machine {
@@ -97,6 +99,7 @@ impl Machine {
             clock_speed: placeholders.clock_speed(),
             deadline: None,
             is_ready: false,
+            is_stopping: false,
         })
     }
 
@@ -238,6 +241,15 @@ impl Machine {
                     connections.on_lock_request(&mut kernel.net, request, self.clock_speed, out);
                 }
             }
+            MachineInput::Stop => {
+                let Some(process) = self.process else {
+                    self.response.has_exited = true;
+                    return Ok(());
+                };
+                self.is_stopping = true;
+                self.server.file.stop.send_signal(kernel, process);
+                self.commands.start_stop(kernel, replica, out)?;
+            }
             MachineInput::Boot(_) | MachineInput::Time => {}
         }
         for task in self.submitted.drain(..) {
@@ -287,6 +299,10 @@ impl Machine {
         {
             self.on_server_output(b"\n", now, out);
             self.assertions.finish(&mut self.response.observations);
+            if self.is_stopping && self.server.file.stop.is_clean(exit, &self.log) {
+                self.response.has_exited = true;
+                return Ok(());
+            }
             return self.report_exit(process, exit, out);
         }
         self.clients.check_program(&self.kernel, &self.client_log)

@@ -127,6 +127,10 @@ impl Process for Replica {
         self.last.deadline
     }
 
+    fn has_exited(&self) -> bool {
+        self.last.has_exited
+    }
+
     fn log_events(&mut self, into: &mut Vec<LogEvent>) {
         into.extend(self.last.new_term.take().map(LogEvent::Leader));
     }

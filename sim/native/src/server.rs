@@ -543,6 +543,7 @@ impl Subject for Server {
         it.transfers_leadership = self.0.file.operator.transfer.is_some();
         it.snapshots_when_asked = self.0.file.operator.snapshot.is_some();
         it.runs_workloads = self.0.model.is_some();
+        it.stops_when_asked = true;
         it.deduplicates = false;
         it.is_slow = true;
         it.has_storage = (self.0.file.tolerates.iter())

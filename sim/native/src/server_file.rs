@@ -259,6 +259,9 @@ pub(crate) struct ServerFile {
     /// The server's admin commands.
     #[serde(default)]
     pub operator: OperatorCommands,
+    /// How the server is asked to stop. By default, it gets `SIGTERM`.
+    #[serde(default)]
+    pub stop: crate::stop::StopRules,
     /// Commands by name, such as a compaction, a defragmentation or a backup. The default suite runs them on any
     /// replica's machine, during faults and during each other. They must not change a key, or stop the server.
     #[serde(default)]
@@ -323,6 +326,7 @@ impl ServerFile {
             .chain(&self.ready)
             .chain(of_clients)
             .chain(self.operator.all())
+            .chain(&self.stop.command)
             .chain(self.maintenance.values())
             .chain(&self.digest)
     }

@@ -30,6 +30,7 @@ pub(crate) enum MachineInput {
     /// An admin command that the operator neither awaits nor retries.
     Command(AdminCommand),
     Task(Task),
+    Stop,
     /// Only time has passed.
     Time,
 }
@@ -47,6 +48,7 @@ impl From<Input<'_>> for MachineInput {
             Input::Operator(OperatorCommand::TransferLeadership(to)) => {
                 Self::Command(AdminCommand::Transfer(*to))
             }
+            Input::Stop => Self::Stop,
             Input::Task(task) => Self::Task(*task),
             _ => Self::Time,
         }
@@ -69,6 +71,8 @@ pub(crate) struct Response {
     /// By peer.
     pub received: Vec<Option<Received>>,
     pub is_ready: bool,
+    /// Whether the server has ended a stop cleanly.
+    pub has_exited: bool,
     pub is_starting: bool,
     pub is_in_maintenance: bool,
 }

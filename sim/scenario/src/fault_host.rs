@@ -54,6 +54,8 @@ pub enum Operation {
     /// Delays matching messages by less than the span, with this probability in parts per million.
     Jitter(MessageFilter, u32, Span),
     Kill(CrashTiming),
+    /// Asks for a clean stop, with this grace period or the default.
+    Stop(Option<Span>),
     Reboot(UnsyncedSurvival),
     CutPower(CrashTiming, UnsyncedSurvival),
     Pause {
@@ -64,7 +66,9 @@ pub enum Operation {
     Snapshot,
     Reconfigure(Reconfiguration),
     Replace,
-    Upgrade,
+    Upgrade {
+        is_clean: bool,
+    },
     RollBack,
     RaiseVersion(u32),
     Transfer,

@@ -64,6 +64,7 @@ register! {
     links,
     messages,
     crashes,
+    stop,
     process,
     operator,
     disk_io,

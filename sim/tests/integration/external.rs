@@ -409,3 +409,20 @@ fn a_declared_always_that_no_run_reaches_is_listed() {
     let result = reporting(r#""always":["dormant"],"#, &[], "sweep --seeds 0..1");
     assert_reports(&result, 0, &["that no run reached", "dormant"]);
 }
+
+#[test]
+fn a_child_that_takes_stop_exits_or_misses_its_grace_period() {
+    let exit = r#"case $line in *'"stop"'*) echo '{"dest":"synod","body":{"type":"exit"}}';; esac"#;
+    for (step, expected) in [
+        (exit, "r1 exits"),
+        (":", "killed at the end of its grace period"),
+    ] {
+        let temp = declaring(r#""storage":"records","commands":["stop"],"#, step);
+        let scenario = "format = 1\ntitle = 't'\nwhy = 'w'\nheal.at = '1s'\nworkload.operations = 0\n\
+            step = [{ at = '100ms', stop = { replicas = 'r1', grace = '200ms' } }]";
+        fs::write(temp.path().join("s.toml"), scenario).unwrap();
+        let result = synod(&temp, "replay s.toml --seed 0 -v --only unexplained-halt");
+        let text = result.stdout + &result.stderr;
+        assert!(text.contains(expected), "{text}");
+    }
+}

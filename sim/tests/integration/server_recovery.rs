@@ -312,3 +312,58 @@ fn the_trial_honours_only_and_set_and_the_sweep_lists_its_costs() {
         assert_has(&result.stdout, &["CPU time: boots ", "perl ", "Synod "]);
     }
 }
+
+#[test]
+fn a_stop_tells_a_clean_exit_from_a_crash_and_from_a_hang() {
+    let stop =
+        "step = [{ at = '300ms', hold = '0s', stop = { replicas = 'r1', grace = '400ms' } }]";
+    let on = |signal, action| format!("do {{ $SIG{{{signal}}} = sub {{ {action} }}; 1 }}");
+    for (serves, keys, status, expected) in [
+        ("1".to_owned(), "", 0, "r1 exits"),
+        (on("TERM", "exit 0"), "", 0, "r1 exits"),
+        (on("TERM", "exit 1"), "", 0, "r1 exits"),
+        (
+            on("TERM", "exit 1"),
+            "stop.statuses = []",
+            1,
+            "exited with status 1",
+        ),
+        (on("TERM", "exit 3"), "", 1, "exited with status 3"),
+        (on("TERM", "exit 3"), "stop.statuses = [3]", 0, "r1 exits"),
+        (on("TERM", "kill ABRT => $$"), "", 1, "died of SIGABRT"),
+        (
+            on("TERM", "select undef, undef, undef, 9"),
+            "",
+            0,
+            "missed its grace period",
+        ),
+        (
+            on("TERM", "exit 3"),
+            "stop.signal = 'SIGHUP'",
+            0,
+            "r1 exits",
+        ),
+        (
+            on("TERM", "exit 3"),
+            "stop.command = 'echo bye'",
+            0,
+            "(operator) bye",
+        ),
+    ] {
+        let folder = server(&serves, &format!("tolerates = ['kill']\n{keys}"), stop);
+        let log = replay(&folder, "--only unexplained-halt", status);
+        assert_has(&log, &["asked to stop", expected]);
+    }
+}
+
+#[test]
+fn a_stop_reaches_the_server_behind_a_wrapper_script() {
+    let stop = "step = [{ at = '300ms', stop = 'r1' }]";
+    let serves = "do { $SIG{TERM} = sub { warn qq(bye\\n); exit }; 1 }";
+    let folder = server(serves, "tolerates = ['kill']", stop);
+    let path = folder.path().join("run.sh");
+    let script = fs::read_to_string(&path).unwrap().replace("exec ", "");
+    fs::write(path, script + "\necho ended >&2").unwrap();
+    let log = replay(&folder, "--only unexplained-halt", 0);
+    assert_has(&log, &["logs: bye", "logs: ended", "r1 exits"]);
+}

@@ -76,6 +76,9 @@ pub trait ReplicatedLog: Sized + 'static {
     /// Whether the engine implements [`on_snapshot`](Self::on_snapshot).
     const SNAPSHOTS_WHEN_ASKED: bool = false;
 
+    /// Whether the engine implements [`on_stop`](Self::on_stop).
+    const STOPS_WHEN_ASKED: bool = false;
+
     /// Whether the engine implements [`on_transfer`](Self::on_transfer).
     const TRANSFERS_LEADERSHIP: bool = false;
 
@@ -156,6 +159,12 @@ pub trait ReplicatedLog: Sized + 'static {
     /// Called when an operator asks this replica to take a snapshot. The fault counts as for
     /// [`on_campaign`](Self::on_campaign).
     fn on_snapshot(&mut self, _: &mut Host) {}
+
+    /// Called when this replica is asked to shut down, and again after each later input. Returns whether the
+    /// shutdown is complete. The process then exits as soon as its last write is durable.
+    fn on_stop(&mut self, _: &mut Host) -> bool {
+        true
+    }
 
     /// Called when an operator asks the leader to hand over to the replica `to`.
     fn on_transfer(&mut self, _to: Node) {}
@@ -253,6 +262,8 @@ pub struct LogReplica<L> {
     /// The engine, or `None` until the disk has been read.
     log: Option<L>,
     is_ready: bool,
+    /// Once the replica is asked to stop, whether the engine's shutdown is complete.
+    has_shut_down: Option<bool>,
     /// The tick interval in nanoseconds.
     tick: u64,
     next_tick: u64,
@@ -287,6 +298,7 @@ impl<L: ReplicatedLog> LogReplica<L> {
             blob: DurableBlob::default(),
             log: None,
             is_ready: false,
+            has_shut_down: None,
             tick,
             next_tick: 0,
             batching: Batching::default(),
@@ -463,6 +475,7 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
             }
             (Input::Connected { peer, .. }, Some(log)) => log.on_connected(peer),
             (Input::Disconnected { peer, .. }, Some(log)) => log.on_disconnected(peer),
+            (Input::Stop, _) => self.has_shut_down = Some(false),
             (Input::Campaign, Some(log)) => log.on_campaign(&mut self.host),
             (Input::Snapshot, Some(log)) => log.on_snapshot(&mut self.host),
             (Input::Operator(OperatorCommand::TransferLeadership(to)), Some(log)) => {
@@ -475,7 +488,15 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
             (Input::Deadline, Some(_)) if now.mono >= self.next_tick => self.on_tick(now.mono),
             _ => {}
         }
+        if self.has_shut_down == Some(false) {
+            let log = self.log.as_mut().filter(|_| self.is_ready);
+            self.has_shut_down = Some(log.is_none_or(|log| log.on_stop(&mut self.host)));
+        }
         self.finish_step(out);
+    }
+
+    fn has_exited(&self) -> bool {
+        self.has_shut_down == Some(true) && self.blob.is_idle() && self.batching.ends_at.is_none()
     }
 
     fn deadline(&self) -> Option<u64> {

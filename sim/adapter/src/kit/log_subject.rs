@@ -77,6 +77,7 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
         it.catches_up_from_peers = L::CATCHES_UP_FROM_PEERS;
         it.campaigns_when_asked = L::CAMPAIGNS_WHEN_ASKED;
         it.snapshots_when_asked = L::SNAPSHOTS_WHEN_ASKED;
+        it.stops_when_asked = L::STOPS_WHEN_ASKED;
         it.transfers_leadership = L::TRANSFERS_LEADERSHIP;
         it.changes_voters = L::SETTINGS.iter().any(|it| it.name == voters::VOTERS.name);
         it.reads_wall_clock = false;

@@ -66,6 +66,8 @@ pub enum Event<'a> {
     Ready(Node),
     /// A replica's process was killed. Its completed writes stay visible.
     Killed(Node),
+    /// A replica's process finished a clean stop. Its completed writes stay visible.
+    Exited(Node),
     /// A replica lost power. Any subset of its unsynced sectors and directory entries survives.
     PowerLost(Node),
     /// A replica stopped itself.

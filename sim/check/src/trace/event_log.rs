@@ -325,6 +325,7 @@ impl EventLogRecorder {
             Event::Boot { node, boot: 1 } => (Story, format!("{node} starts")),
             Event::Boot { node, boot } => (Story, format!("{node} restarts (boot {boot})")),
             Event::Ready(node) => (Story, format!("{node} is ready")),
+            Event::Exited(node) => (Story, format!("{node} exits")),
             Event::Killed(node) => (Story, format!("{node} is killed")),
             Event::PowerLost(node) => {
                 record.unfinished_writes = self.unfinished_writes.remove(&node).unwrap_or_default();

@@ -156,6 +156,7 @@ impl EventKind {
             }
             Event::Boot { .. }
             | Event::Killed(_)
+            | Event::Exited(_)
             | Event::PowerLost(_)
             | Event::Halted { .. }
             | Event::Paused(_)

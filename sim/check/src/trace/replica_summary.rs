@@ -104,7 +104,9 @@ impl ReplicaSummaries {
         let (node, status) = match event {
             Event::Boot { node, .. } => (node, ReplicaStatus::Recovering),
             Event::Ready(node) | Event::Resumed(node) => (node, ReplicaStatus::Up),
-            Event::Killed(node) | Event::PowerLost(node) => (node, ReplicaStatus::Down),
+            Event::Killed(node) | Event::Exited(node) | Event::PowerLost(node) => {
+                (node, ReplicaStatus::Down)
+            }
             Event::Halted { node, .. } => (node, ReplicaStatus::Halted),
             Event::Paused(node) => (node, ReplicaStatus::Paused),
             Event::Fact { node, fact } => {

@@ -63,6 +63,8 @@ pub enum RowKind {
     Ready(Node),
     /// A replica's process was killed.
     Killed(Node),
+    /// A replica's process finished a clean stop.
+    Exited(Node),
     /// A replica lost power.
     PowerLost(Node),
     /// A replica stopped itself, with the reason.
@@ -383,6 +385,7 @@ impl RowKind {
             self,
             Self::Boot(..)
                 | Self::Killed(_)
+                | Self::Exited(_)
                 | Self::PowerLost(_)
                 | Self::Halted(..)
                 | Self::Paused(_)
@@ -418,6 +421,7 @@ impl RowKind {
                 boot: *boot,
             },
             Self::Ready(node) => Event::Ready(*node),
+            Self::Exited(node) => Event::Exited(*node),
             Self::Killed(node) => Event::Killed(*node),
             Self::PowerLost(node) => Event::PowerLost(*node),
             Self::Halted(node, reason) => Event::Halted {
@@ -457,6 +461,7 @@ impl Observer for SpacetimeRecorder {
                 RowKind::Boot(*node, *boot)
             }
             Event::Ready(node) => RowKind::Ready(*node),
+            Event::Exited(node) => RowKind::Exited(*node),
             Event::Killed(node) => RowKind::Killed(*node),
             Event::PowerLost(node) => RowKind::PowerLost(*node),
             Event::Halted { node, reason, .. } => RowKind::Halted(*node, Arc::from(*reason)),

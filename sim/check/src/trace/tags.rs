@@ -59,6 +59,7 @@ impl LineTags {
             Event::Boot { node, .. }
             | Event::Ready(node)
             | Event::Killed(node)
+            | Event::Exited(node)
             | Event::PowerLost(node)
             | Event::Halted { node, .. }
             | Event::Paused(node)

@@ -102,7 +102,7 @@ impl AbstractClusterState {
                 true
             }
             Event::Ready(node) => self.set_status(*node, ReplicaStatus::Up),
-            Event::Killed(node) | Event::PowerLost(node) => {
+            Event::Killed(node) | Event::Exited(node) | Event::PowerLost(node) => {
                 self.set_status(*node, ReplicaStatus::Down)
             }
             Event::Halted { node, .. } => self.set_status(*node, ReplicaStatus::Halted),

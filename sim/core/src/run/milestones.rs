@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
 use synod_reports::Family::{Always, Knob, Sometimes};
-use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX};
+use synod_reports::warnings::{ALWAYS_REFUSED, LEADER_STALL, LOW_NEXT_INDEX, MISSED_GRACE};
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::planned_knobs;
 
@@ -42,6 +42,7 @@ impl<J: TestOracle> Run<J> {
                 LOW_NEXT_INDEX,
                 cluster.instrumentation.logs.low_next_indexes,
             ),
+            (MISSED_GRACE, cluster.trackers.missed_graces),
             (LEADER_STALL, cluster.trackers.stalls.warnings),
             (ALWAYS_REFUSED, cluster.clients.permanent_refusals()),
         ];

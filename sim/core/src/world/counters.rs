@@ -126,6 +126,8 @@ counted! {
         DiskLoss = "disk-loss",
         /// A replica's state was changed without a command.
         Diverge = "diverge",
+        /// A running process was asked to stop.
+        Stop = "stop",
         /// A process that reads the wall clock took a step after that clock had jumped.
         ClockJump = "clock-jump",
         /// A process took a step after the rate of its clocks had changed.

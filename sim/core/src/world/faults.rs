@@ -96,6 +96,12 @@ impl FaultInjector<'_, '_> {
         else {
             return;
         };
+        for machine in self.cluster.machines.iter_mut() {
+            machine
+                .stopping
+                .iter_mut()
+                .for_each(|it| it.is_disturbed = true);
+        }
         let requests = self.perform(&mut active, operations, hold);
         self.cluster.environment().activate(active, hold);
         self.submit(number, nodes, requests);
@@ -113,7 +119,7 @@ impl FaultInjector<'_, '_> {
             let nodes = match operation {
                 Operation::Reconfigure(_)
                 | Operation::Replace
-                | Operation::Upgrade
+                | Operation::Upgrade { .. }
                 | Operation::RollBack
                 | Operation::RaiseVersion(_)
                 | Operation::RaiseToInstalledVersion
@@ -223,6 +229,13 @@ impl FaultInjector<'_, '_> {
             Operation::CutPower(boundary, keep) => {
                 let mut lifecycle = cluster.lifecycle();
                 lifecycle.inject_crash(node, CrashMode::Power(*keep), boundary, number, hold);
+            }
+            Operation::Stop(grace) => {
+                let machine = &mut cluster.machines[node];
+                if machine.runs() || machine.state == State::Down {
+                    machine.downed_by.push(number);
+                }
+                cluster.begin_stop(node, number, *grace);
             }
             Operation::Reboot(keep) if cluster.machines[node].runs() => {
                 fault.count(&mut cluster.ctx, node, format_args!("it restarts at once"));

@@ -95,6 +95,7 @@ impl Inspector<'_, '_> {
             State::Down => format!("{node} is down"),
             State::Paused => format!("{node} is paused"),
             State::Halted { .. } => format!("{node} has halted"),
+            State::Up if machine.stopping.is_some() => format!("{node} has not finished its stop"),
             State::Up if !machine.ready => format!("{node} has not recovered"),
             State::Up if applied < slots => {
                 format!("{node} has applied {applied} of {slots} slots")

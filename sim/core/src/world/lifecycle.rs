@@ -3,6 +3,7 @@
 mod crashes;
 pub(super) mod losses;
 pub(super) mod pending_crashes;
+pub(super) mod stops;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
@@ -218,6 +219,10 @@ impl<'o> Lifecycle<'_, 'o> {
 
     /// Kills the process of `node`, if there is one. This does not count as a `kill` fault.
     pub fn stop_process(&mut self, node: Node, fault: FaultNumber) {
+        self.stop_process_as(&Event::Killed(node), node, fault);
+    }
+
+    fn stop_process_as(&mut self, event: &Event<'_>, node: Node, fault: FaultNumber) {
         if self.machines[node].runs() {
             self.end_process(node, State::Down);
             let source = FaultSite::node(fault, node.0.into());
@@ -225,7 +230,7 @@ impl<'o> Lifecycle<'_, 'o> {
                 .disk
                 .kill(&mut *self.ctx.choices, source);
             self.ctx.mix_digest(DigestTag::Killed, node.0.into(), 0);
-            self.ctx.emit(&Event::Killed(node));
+            self.ctx.emit(event);
         }
     }
 

@@ -28,6 +28,7 @@ use super::config::RunConfig;
 use super::context::Context;
 use super::counters::Effect;
 use super::disk::Disk;
+use super::lifecycle::stops::Stopping;
 
 /// The state of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -107,6 +108,8 @@ pub(crate) struct Machine {
     pub downed_by: Vec<FaultNumber>,
     /// The faults that pause the process. It resumes when the last of them ends.
     pub paused_by: Vec<FaultNumber>,
+    /// Set from the request to stop until the process ends.
+    pub stopping: Option<Stopping>,
     /// Whether the replica has halted and has not been ready since.
     pub gave_up: bool,
     /// Whether the process was running when the fault phase ended. If it then halts because of an
@@ -159,6 +162,7 @@ impl Machine {
             busy: None,
             downed_by: Vec::new(),
             paused_by: Vec::new(),
+            stopping: None,
             gave_up: false,
             comes_back: false,
             banished: false,
@@ -197,9 +201,14 @@ impl Machine {
         matches!(self.state, State::Up | State::Paused)
     }
 
-    /// Returns whether the process has finished its recovery and is not paused.
+    /// Returns whether the process has finished its recovery, and is neither paused nor stopping.
     pub fn is_serving(&self) -> bool {
-        self.state == State::Up && self.ready
+        self.state == State::Up && self.ready && self.stopping.is_none()
+    }
+
+    /// Returns whether the process has finished the stop for which it was asked.
+    pub fn has_exited(&self) -> bool {
+        self.stopping.is_some() && self.process.as_ref().is_some_and(|it| it.has_exited())
     }
 
     /// Returns whether a new input must go through the inbox, because steps take time or other
@@ -272,5 +281,6 @@ impl Machine {
         self.busy = None;
         self.paused_by.clear();
         self.comes_back = false;
+        self.stopping = None;
     }
 }

@@ -111,7 +111,9 @@ impl Operator {
                 transfer::start(cluster, number, nodes);
             }
             Operation::Replace => self.members.request_replacement(cluster, nodes, number),
-            Operation::Upgrade => self.upgrades.upgrade(cluster, nodes, number),
+            Operation::Upgrade { is_clean } => {
+                self.upgrades.upgrade(cluster, nodes, number, *is_clean)
+            }
             Operation::RollBack => self.upgrades.roll_back(cluster, nodes, number),
             other => unreachable!("{other:?} is no request to the operator"),
         }

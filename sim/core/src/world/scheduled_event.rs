@@ -160,6 +160,8 @@ pub(crate) enum ScheduledEvent {
     Step { node: Node, boot: u32 },
     /// A replica starts, unless it is running. `fault` is the fault whose end allows the start.
     Boot { node: Node, fault: FaultNumber },
+    /// The grace period of a process that was asked to stop ends.
+    GraceEnds { node: Node, boot: u32 },
     /// A session between two replicas changes.
     Session(SessionTimer),
     /// A replica may be able to take its queued operator commands.

@@ -247,6 +247,9 @@ impl<'o> DynSimulation<'o> {
                     cluster.audits.on_fault_end(&cluster.config, time);
                 }
             }
+            ScheduledEvent::GraceEnds { node, boot } => {
+                cluster.lifecycle().on_grace_end(node, boot)
+            }
             ScheduledEvent::Session(timer) => cluster.on_session_timer(timer),
             ScheduledEvent::Commands(node) => cluster.deliver_commands(node),
             ScheduledEvent::Operator => self.operator.on_poll(cluster),

@@ -26,6 +26,7 @@ mod losses;
 mod overlaps;
 mod pauses;
 mod qualified_faults;
+mod stops;
 
 /// Runs `plan` for three seconds.
 fn run_plan(plan: Plan) -> World<()> {
@@ -47,6 +48,7 @@ impl Observer for LifecycleLog {
         let description = match event {
             Event::Boot { node, .. } => format!("{node} boots"),
             Event::Killed(node) => format!("{node} killed"),
+            Event::Exited(node) => format!("{node} exits"),
             Event::PowerLost(node) => format!("{node} loses power"),
             Event::Paused(node) => format!("{node} paused"),
             Event::Resumed(node) => format!("{node} resumed"),

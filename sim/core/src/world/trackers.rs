@@ -49,6 +49,8 @@ pub(crate) struct Trackers {
     pub sometimes: SometimesTracker,
     pub situations: situations::SituationTracker,
     pub stalls: StallTracker,
+    /// The kills at the end of a grace period that no other fault explains.
+    pub missed_graces: u64,
     pub answers: AnswerTracker,
     /// Present if a trigger waits for a rare event.
     pub rarity: Option<RarityTracker>,
@@ -79,6 +81,7 @@ impl Trackers {
             sometimes: SometimesTracker::default(),
             situations: Default::default(),
             stalls: StallTracker::new(config),
+            missed_graces: 0,
             answers: AnswerTracker::default(),
             rarity: (config.plan.faults())
                 .any(|fault| matches!(fault.awaited_event(), Some(Rare(DiskOperation | LogLine))))

@@ -292,6 +292,7 @@ impl Validator<'_> {
             .all()
             .chain(file.maintenance.values())
             .chain(&file.digest)
+            .chain(&file.stop.command)
         {
             self.check_placeholders(it, it.place(), &[&plain[..], &upgrade].concat());
         }

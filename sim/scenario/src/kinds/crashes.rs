@@ -15,7 +15,7 @@ kinds! {
     /// hold = "1s"
     /// kill = "leader"
     /// ```
-    "kill": ValueKind::ReplicasOr(&KILL), action(&["crash", "crsh", "stop", "sigkill"]) => {
+    "kill": ValueKind::ReplicasOr(&KILL), action(&["crash", "crsh", "sigkill"]) => {
         class: Some(FaultClass::Kill),
         traits: &[Storage, Restarts],
         joint: Some(JOINT),

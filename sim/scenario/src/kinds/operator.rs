@@ -105,7 +105,7 @@ kinds! {
     /// at = "2s"
     /// upgrade = "r1"
     /// ```
-    "upgrade": ValueKind::ReplicasOr(&FAULT_TARGET), action(&["update", "deploy"]) => {
+    "upgrade": ValueKind::ReplicasOr(&UPGRADE), action(&["update", "deploy"]) => {
         class: None,
         traits: &[Instantaneous, Operator, Storage],
         lint: |_, lint| {
@@ -115,7 +115,8 @@ kinds! {
             }
         },
         lacks: lacks_versions,
-        apply: |_, host| host.apply(Operation::Upgrade),
+        unprinted_defaults: &["clean"],
+        apply: |fault, host| host.apply(Operation::Upgrade { is_clean: fault.get("clean") }),
     }
 
     /// Restarts initial voters with the software of the current cluster version. Instantaneous.
@@ -191,6 +192,20 @@ kinds! {
         apply: |_, host| host.apply(Operation::Transfer),
     }
 }
+
+static UPGRADE: Table = Table::new(
+    "a key of `upgrade`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// Whether the old process is asked to stop, as by `stop`. Otherwise it is killed.
+            ///
+            /// Default: `false`
+            "clean": ValueKind::Flag;
+        },
+        REPLICA_TRIGGER
+    ],
+);
 
 static TRANSFER: Table = Table::new(
     "a key of `transfer`",

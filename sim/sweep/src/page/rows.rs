@@ -175,6 +175,7 @@ fn describe(what: &RowKind) -> Option<Description> {
             Some((Some(*node), "starts", None, format!("starts (boot {boot})")))
         }
         RowKind::Ready(node) => plain(node, "is ready"),
+        RowKind::Exited(node) => plain(node, "exits"),
         RowKind::Killed(node) => plain(node, "is killed"),
         RowKind::PowerLost(node) => plain(node, "loses power"),
         RowKind::Halted(node, reason) => {

@@ -67,6 +67,7 @@ impl Spans {
                 self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
             }
             RowKind::Boot(node, _) => self.end(at, &lane(node), &[SpanKind::Down]),
+            RowKind::Exited(node) => self.down("stopped", at, lane(node)),
             RowKind::Killed(node) => self.down("killed", at, lane(node)),
             RowKind::PowerLost(node) => self.down("power lost", at, lane(node)),
             RowKind::Halted(node, _) => self.down("halted", at, lane(node)),

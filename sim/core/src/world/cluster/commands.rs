@@ -12,7 +12,7 @@ use synod_scenario::choices::Topic;
 
 use super::DynCluster;
 use crate::world::counters::Effect;
-use crate::world::machine::{Command, QueuedInput};
+use crate::world::machine::{Command, Machine, QueuedInput, State};
 use crate::world::operator::transfer;
 
 impl DynCluster<'_> {
@@ -25,9 +25,12 @@ impl DynCluster<'_> {
 
     /// Delivers the waiting commands in order, for as long as the replica can take them.
     pub fn deliver_commands(&mut self, node: Node) {
-        while self.machines[node].is_serving()
-            && let Some(command) = self.machines[node].commands.pop_front()
-        {
+        let next = |machine: &mut Machine| {
+            let (is_up, is_serving) = (machine.state == State::Up, machine.is_serving());
+            let is_due = |it: &mut Command| is_serving || is_up && matches!(it, Command::Stop);
+            machine.commands.pop_front_if(is_due)
+        };
+        while let Some(command) = next(&mut self.machines[node]) {
             if self.machines[node].queues() {
                 self.machines[node].enqueue(&mut self.ctx, node, QueuedInput::Command(command));
             } else {
@@ -52,6 +55,7 @@ impl DynCluster<'_> {
                 self.trackers.answers.on_disturbance();
                 return self.start_task(node, MachineTask::Maintenance(name, fault));
             }
+            Command::Stop => return self.step(node, Input::Stop),
             Command::Task(task) => return self.step(node, Input::Task(&task)),
             Command::Operator(index, fault) => {
                 return self.step_tracked_request(node, index, fault);

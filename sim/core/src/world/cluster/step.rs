@@ -100,6 +100,9 @@ impl DynCluster<'_> {
             (Some(Interruption::Halted), _) => {}
             (Some(Interruption::RecoveryCrash), _) => self.lifecycle().crash_in_recovery(node),
             (None, Some(crash)) => self.lifecycle().crash_in_step(node, crash),
+            (None, None) if self.machines[node].has_exited() => {
+                self.lifecycle().end_stop(node, &Event::Exited(node))
+            }
             (None, None) => self.machines[node].set_timer(&mut self.ctx, &self.config, node),
         }
     }

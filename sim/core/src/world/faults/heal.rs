@@ -32,6 +32,9 @@ impl FaultInjector<'_, '_> {
         }
         if scope == HealScope::All {
             for node in self.cluster.config.replicas() {
+                if self.cluster.machines[node].stopping.is_some() {
+                    self.cluster.lifecycle().stop_process(node, HEAL_RESTART);
+                }
                 self.cluster.resume(node);
                 let machine = &mut self.cluster.machines[node];
                 machine.comes_back = self.cluster.nemesis.is_healed() && machine.runs();

@@ -40,6 +40,7 @@ pub(crate) enum SessionChange {
 pub(crate) enum Command {
     Campaign(FaultNumber),
     Snapshot(FaultNumber),
+    Stop,
     /// The command at this index of `Operator::commands`.
     Operator(usize, FaultNumber),
     Task(Task),

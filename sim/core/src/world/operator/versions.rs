@@ -8,6 +8,7 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::{MembershipChange, OperatorCommand, VersionedFeature};
 use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
 
 use super::commands::CommandSender;
 use crate::world::cluster::DynCluster;
@@ -35,8 +36,17 @@ impl Upgrades {
         }
     }
 
-    pub fn upgrade(&mut self, cluster: &mut DynCluster<'_>, nodes: &[Node], fault: FaultNumber) {
+    pub fn upgrade(
+        &mut self,
+        cluster: &mut DynCluster<'_>,
+        nodes: &[Node],
+        fault: FaultNumber,
+        is_clean: bool,
+    ) {
         for node in nodes {
+            if is_clean && cluster.machines[*node].version != cluster.config.newest_version() {
+                cluster.begin_stop(*node, fault, None);
+            }
             self.upgrade_replica(cluster, *node, fault);
         }
         self.prepare_for_raise(cluster, fault);
@@ -76,7 +86,8 @@ impl Upgrades {
         }
     }
 
-    /// Restarts `node` with `version`, unless it has that version. A replica that is down stays down.
+    /// Restarts `node` with `version`, unless it has that version. A replica that is down or stopping
+    /// gets the software for its next start.
     fn install_software(
         cluster: &mut DynCluster<'_>,
         node: Node,
@@ -90,7 +101,7 @@ impl Upgrades {
         cluster.ctx.fault_counts.credit(fault);
         let detail = format_args!("the operator installs version {version}");
         cluster.ctx.count_storage_effect(effect, node, detail);
-        if cluster.machines[node].runs() {
+        if cluster.machines[node].runs() && cluster.machines[node].stopping.is_none() {
             cluster.lifecycle().stop_process(node, fault);
             cluster.boot(node, fault);
         }
@@ -136,6 +147,7 @@ impl Upgrades {
                 self.upgrade_replica(cluster, node, fault);
             }
         }
+        self.undo_rollbacks(cluster, version, fault);
     }
 
     /// Undoes the rollbacks below the version to which the cluster can now rise.
@@ -152,6 +164,10 @@ impl Upgrades {
             let had_version = self.newest_installed[usize::from(node.0)] >= below;
             if had_version && cluster.machines[node].version < below {
                 self.upgrade_replica(cluster, node, fault);
+            }
+            if had_version && (cluster.machines[node].stopping).is_some_and(|it| it.version < below)
+            {
+                cluster.lifecycle().end_stop(node, &Event::Killed(node));
             }
         }
     }
