@@ -1,3 +1,5 @@
+//! Tests that repeated steps give the plans of their pasted copies.
+
 use std::collections::BTreeSet;
 
 use crate::load::parse;
