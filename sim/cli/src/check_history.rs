@@ -1,13 +1,16 @@
-//! `synod check-history`: checks a recorded history for linearizability, and reports the result as
+//! `synod check-history`: checks a recorded history for linearizability or isolation, and reports the result as
 //! text, JSON or an HTML timeline.
 
+mod anomaly_page;
 mod answers;
+mod isolation;
 mod total_queue;
 mod vacuity;
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use serde_json::{Map, Value};
 use synod_linearizability::checker::budget::{Budget, Exhausted};
@@ -17,11 +20,12 @@ use synod_linearizability::checker::models::check_model;
 use synod_linearizability::checker::pipeline::Method;
 use synod_linearizability::checker::sensitivity::convention_warnings;
 use synod_linearizability::history::input::{
-    BuiltinModel, ConventionOverrides, Conventions, FailedCas, Format, HistoryStats, Nil,
-    ReadOptions, TimeField, has_memory,
+    BuiltinModel, ConventionOverrides, Conventions, FailedCas, Format, HistoryStats, LoadedHistory,
+    Nil, ReadOptions, TimeField, has_memory,
 };
 use synod_linearizability::history::recorded::RecordedHistory;
 use synod_linearizability::history::values::ABSENT;
+use synod_linearizability::isolation::{Level, Workload};
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
@@ -59,13 +63,17 @@ was never enqueued. Duplicates are only counted. The exit status is 0 for a vali
 multi-register: a transaction is written `:f :txn, :value [[:read :x nil] [:write :y 2]]`. Reads \
 see earlier writes of the same transaction, and --nil applies to them.
 
-Exit status: 0 linearizable, 1 not linearizable, 2 unreadable input, 3 budget exhausted, 4 no \
+list-append, rw-register: Elle's transactions, such as `[[:r 1 [2]] [:append 1 3]]` or `[[:r 1 2] [:w 1 3]]`, \
+at the level that --isolation names. Each value must be written to its key only once.
+
+Exit status: 0 linearizable or valid, 1 a violation, 2 unreadable input, 3 budget exhausted, 4 no \
 read succeeded, so nothing was checked. Of several files, the first of 1, 2, 4 and 3 counts.
 
 Examples:
   synod check-history history.jsonl --model kv
   synod check-history jepsen.log --model register --html timeline.html
   synod check-history history.edn --model multi-register --initial 0
+  synod check-history history.edn --model list-append --isolation snapshot-isolation
   synod check-history history.txt.gz --model counter
   synod check-history store/*/history.edn --model register
   synod check-history etcd-report/ --model kv";
@@ -81,6 +89,9 @@ pub struct CheckHistoryArgs {
     /// The data type that the operations act on
     #[arg(long, value_enum)]
     pub model: ModelArg,
+    /// The isolation level of `list-append` and `rw-register`
+    #[arg(long, value_name = "LEVEL", value_parser = level_parser())]
+    pub isolation: Option<Level>,
     /// The format of the history
     #[arg(long, value_enum, default_value = "auto")]
     pub input: InputArg,
@@ -104,7 +115,7 @@ pub struct CheckHistoryArgs {
     /// The output format
     #[arg(long, value_enum, default_value = "human", env = "SYNOD_FORMAT")]
     pub format: FormatArg,
-    /// Write an HTML timeline of the history and of any violation to this file
+    /// Write an HTML timeline of the history and of any violation, or a picture of each anomaly, to this file
     #[arg(long, visible_alias = "html", value_name = "FILE")]
     pub picture: Option<PathBuf>,
     /// The limit on search steps over all keys, in millions
@@ -146,6 +157,10 @@ pub enum ModelArg {
     Counter,
     /// An at-least-once queue in any order: enqueue, dequeue, drain
     TotalQueue,
+    /// Transactions on lists, with --isolation: txn, a list of [r key list] and [append key element]
+    ListAppend,
+    /// Transactions on registers, with --isolation: txn, a list of [r key value] and [w key value]
+    RwRegister,
 }
 
 impl ModelArg {
@@ -156,10 +171,28 @@ impl ModelArg {
             Self::Mutex => BuiltinModel::Mutex,
             Self::Set => BuiltinModel::Set,
             Self::Queue => BuiltinModel::Queue,
-            Self::MultiRegister => BuiltinModel::MultiRegister,
+            Self::MultiRegister | Self::ListAppend | Self::RwRegister => {
+                BuiltinModel::MultiRegister
+            }
             Self::Counter => BuiltinModel::Counter,
         }
     }
+
+    const fn workload(self) -> Option<Workload> {
+        match self {
+            Self::ListAppend => Some(Workload::ListAppend),
+            Self::RwRegister => Some(Workload::Register),
+            _ => None,
+        }
+    }
+}
+
+fn level_parser() -> impl TypedValueParser<Value = Level> {
+    let names = Level::ALL
+        .iter()
+        .map(|it| it.name)
+        .chain(["strong-serializable"]);
+    PossibleValuesParser::new(names).map(|name| Level::named(&name).expect("the name is listed"))
 }
 
 /// The `--input` of `check-history`.
@@ -223,7 +256,7 @@ fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
 /// The status is 0 for a linearizable history, 1 for a violation, 2 for unreadable input, 3 if the
 /// budget ran out, 4 if nothing was checked, and 70 if the HTML file cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
-    let options = read_options(args);
+    let (options, transactions) = (read_options(args), isolation::request(args)?);
     if args.model == ModelArg::TotalQueue {
         return Ok(total_queue::run(args, options));
     }
@@ -234,8 +267,26 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
     }
     let picture = check_picture(args)?;
     Ok(answers::report(&args.files, args.format, |file| {
-        check(args, file, options.clone(), picture.as_ref())
+        let (options, picture) = (options.clone(), picture.as_ref());
+        match transactions {
+            Some(request) => isolation::check(args, request, file, options, picture),
+            None => check(args, file, options, picture),
+        }
     }))
+}
+
+/// Returns the budget of `args`, within the memory that is left beside `loaded`.
+fn budget_for(args: &CheckHistoryArgs, loaded: &LoadedHistory) -> Budget {
+    let mut budget = Budget {
+        steps: args.budget * 1_000_000,
+        bytes: usize::try_from(args.memory * 1_000_000).unwrap_or(usize::MAX),
+    };
+    // A search that runs out of its budget gives a verdict, but one that runs out of memory aborts.
+    let others = history_source::working_bytes(loaded);
+    while budget.bytes > 0 && !has_memory(budget.bytes.saturating_add(others)) {
+        budget.bytes /= 2;
+    }
+    budget
 }
 
 fn check(
@@ -245,16 +296,7 @@ fn check(
     picture: Option<&OutputFile>,
 ) -> Result<Answer, LoadError> {
     let mut loaded = history_source::load(file, options)?;
-    let wanted_bytes = usize::try_from(args.memory * 1_000_000).unwrap_or(usize::MAX);
-    let mut budget = Budget {
-        steps: args.budget * 1_000_000,
-        bytes: wanted_bytes,
-    };
-    // A search that runs out of its budget gives a verdict, but one that runs out of memory aborts.
-    let others = history_source::working_bytes(&loaded);
-    while budget.bytes > 0 && !has_memory(budget.bytes.saturating_add(others)) {
-        budget.bytes /= 2;
-    }
+    let budget = budget_for(args, &loaded);
     let start = Instant::now();
     let (mut report, why) = check_model(&loaded.history, loaded.data_type, budget);
     report.certified |= why.as_ref().is_some_and(|why| why.searched);
@@ -273,7 +315,7 @@ fn check(
             Evidence::Vacuous(why) => vacuity = Some(why),
             Evidence::Pass(doubts) => warnings.extend(doubts),
         },
-        Verdict::Unknown { reason: Exhausted::Bytes, .. } if budget.bytes < wanted_bytes => warnings.push(format!(
+        Verdict::Unknown { reason: Exhausted::Bytes, .. } if (budget.bytes as u64) < args.memory * 1_000_000 => warnings.push(format!(
             "only {} MB of memory were available for the search, so a higher --memory does not help",
             budget.bytes / 1_000_000
         )),

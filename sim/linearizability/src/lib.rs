@@ -116,11 +116,14 @@
 //! # Ok::<(), synod_linearizability::history::input::InputError>(())
 //! ```
 //!
+//! [`isolation`] checks Elle's transactions against weaker levels too.
+//!
 //! The readers need the `readers` feature, which is enabled by default.
 
 pub mod checker;
 mod custom;
 pub mod history;
+pub mod isolation;
 
 pub use checker::budget::{Budget, Exhausted};
 pub use custom::{

@@ -26,6 +26,7 @@ fn args(file: &Path, model: ModelArg, input: InputArg) -> CheckHistoryArgs {
     CheckHistoryArgs {
         files: vec![file.to_owned()],
         model,
+        isolation: None,
         input,
         failed_cas: None,
         nil: None,
@@ -206,4 +207,64 @@ fn known_verdicts_are_reproduced() {
     }
     assert!(count > 0, "{} has no verdicts", folder.display());
     eprintln!("reproduced {count} known verdicts");
+}
+
+#[test]
+fn an_anomaly_is_reported_in_words_as_json_and_as_a_picture() {
+    use crate::run_binary::{folder, run};
+
+    let temp = folder();
+    let event = |process, kind, steps| {
+        format!(r#"{{"process":{process},"type":"{kind}","f":"txn","value":{steps}}}"#)
+    };
+    let steps = [
+        r#"[["r","<x>",null],["append","y",1]]"#,
+        r#"[["r","y",[]],["append","<x>",1]]"#,
+    ];
+    let lines = ["invoke", "ok"].map(|kind| [0, 1].map(|it| event(it, kind, steps[it])).join("\n"));
+    std::fs::write(temp.path().join("h.jsonl"), lines.join("\n")).unwrap();
+    let check = |options: &str| {
+        run(
+            temp.path(),
+            &format!("check-history h.jsonl --model {options}"),
+        )
+    };
+
+    let skew = check("list-append --isolation serializable --picture p.html");
+    assert_eq!(skew.status, Some(1), "{}", skew.stderr);
+    for part in [
+        "G2-item: ",
+        r#"T1 < T2: T1 read key "<x>" = [], before T2 appended 1 to key "<x>""#,
+        "weaker levels that hold: snapshot-isolation, read-committed, read-uncommitted",
+    ] {
+        assert!(skew.stdout.contains(part), "{}", skew.stdout);
+    }
+    let picture = std::fs::read_to_string(temp.path().join("p.html")).unwrap();
+    assert!(picture.contains("&lt;x&gt;") && !picture.contains("<x>"));
+    let json = check("list-append --isolation serializable --format json").stdout;
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(json["anomalies"][0]["cycles"][0][1]["type"], "rw");
+
+    assert_eq!(
+        check("list-append --isolation snapshot-isolation").status,
+        Some(0)
+    );
+    assert_eq!(
+        check("list-append --isolation causal --nil unknown").status,
+        Some(4)
+    );
+    for (options, hint) in [
+        ("list-append", "--isolation serializable"),
+        ("rw-register --isolation causal", "--model list-append"),
+        ("multi-register", "--model list-append"),
+        ("kv", "list-append"),
+        ("kv --isolation causal", "--model list-append"),
+    ] {
+        let refused = check(options);
+        assert!(
+            refused.status == Some(2) && refused.stderr.contains(hint),
+            "{}",
+            refused.stderr
+        );
+    }
 }

@@ -57,6 +57,13 @@ impl Report {
         report
     }
 
+    /// Returns the report of a check that has found the whole history linearizable.
+    pub(super) fn linearizable(method: Method) -> Self {
+        let mut report = Self::empty();
+        report.methods[method as usize] = 1;
+        report
+    }
+
     /// Returns the report of a check that has examined no key.
     const fn empty() -> Self {
         Self {

@@ -30,6 +30,7 @@ use crate::history::recorded::{
 use crate::history::set::{Set, SetOperation};
 use crate::history::spec::{Effect, SequentialSpec};
 use crate::history::values::{ABSENT, ValueId};
+use crate::isolation::{self, IsolationVerdict, Level, Transactions};
 
 /// Checks a history of a model, and explains why if it is not linearizable.
 #[must_use]
@@ -81,8 +82,30 @@ fn check_in_detail(
         BuiltinModel::Queue => check_object(&Queue, history, budget, detail),
         BuiltinModel::Counter => check_object(&Counter::of(history), history, budget, detail),
         BuiltinModel::MultiRegister => {
-            let initial = history.initial;
-            check_object(&MultiRegister { initial }, history, budget, detail)
+            let (initial, transactions) =
+                (history.initial, Transactions::of_multi_register(history));
+            let verdict =
+                isolation::check(history, &transactions, Level::STRICT_SERIALIZABLE, budget);
+            if verdict == IsolationVerdict::Valid {
+                return (Report::linearizable(Method::Unique), None);
+            }
+            // Only the search takes repeated values, and explains a violation by its shortest prefix.
+            match (
+                check_object(&MultiRegister { initial }, history, budget, detail),
+                verdict,
+            ) {
+                (
+                    (
+                        Report {
+                            verdict: Verdict::Unknown { key, .. },
+                            ..
+                        },
+                        _,
+                    ),
+                    IsolationVerdict::Invalid(_),
+                ) => (Report::violation(key, Method::Unique), None),
+                (searched, _) => searched,
+            }
         }
     }
 }

@@ -25,7 +25,7 @@ pub enum Method {
     Search = 2,
     /// The depth-first search.
     Depth = 3,
-    /// A fast path for a set, queue or counter, or the check for values that were never written.
+    /// A fast path for a set, queue, counter or transactions, or the check for values that were never written.
     Unique = 4,
 }
 

@@ -30,6 +30,7 @@ mod pairing;
 mod porcupine;
 mod reader;
 mod stats;
+mod steps;
 mod strings;
 #[cfg(test)]
 mod tests;

@@ -13,9 +13,10 @@ use crate::history::input::outcome::Interpretation;
 use crate::history::input::pairing::Pairing;
 use crate::history::input::timeline::ProcessOrder;
 use crate::history::input::tuples::{Layout, TupleDetector};
-use crate::history::input::{drain, strings, transaction};
+use crate::history::input::{drain, strings};
 use crate::history::recorded::{Outcome, RecordedHistory};
 use crate::history::values::ABSENT;
+use crate::isolation::Transactions;
 
 /// Reading stops after this many errors.
 const ERRORS_MAX: usize = 20;
@@ -62,7 +63,7 @@ impl HistoryBuilder {
             ignored: None,
             without_value: None,
             detector: TupleDetector::default(),
-            pairing: Pairing::new(data_type),
+            pairing: Pairing::new(data_type, options.workload),
             order: None,
             has_nemesis: false,
             errors: Vec::new(),
@@ -93,7 +94,8 @@ impl HistoryBuilder {
     fn admit_growth(&mut self) -> Result<(), SyntaxError> {
         let history = &self.pairing.history;
         let operations = history.operations.len() * OPERATION_BYTES;
-        let bytes = operations + history.values.memory_bytes() + self.retained_bytes;
+        let steps = (self.pairing.transactions.as_ref()).map_or(0, Transactions::memory_bytes);
+        let bytes = operations + steps + history.values.memory_bytes() + self.retained_bytes;
         if bytes > self.admitted_bytes {
             self.admitted_bytes = bytes + GROWTH_BYTES;
             require_memory(2 * bytes + 8 * GROWTH_BYTES)?;
@@ -114,7 +116,6 @@ impl HistoryBuilder {
             Ok(Parsed::Event(event)) => self.add_event(event, ProcessOrder::Sequential),
             Ok(Parsed::Nemesis) => self.has_nemesis = true,
             Ok(Parsed::Other) => {}
-            Ok(Parsed::ListAppend) => return Err(InputError::at(line, transaction::LIST_APPEND)),
             Err(cause @ (ParseError::UnknownFunction(..) | ParseError::WrongModel(..)))
                 if self.only_counts =>
             {
@@ -215,6 +216,7 @@ impl HistoryBuilder {
             is_store,
             ignored_result,
             ambiguous_nil,
+            transactions,
             ..
         } = self.pairing;
         self.warnings.extend(
@@ -295,6 +297,7 @@ impl HistoryBuilder {
             data_type: self.data_type,
             conventions,
             warnings: self.warnings,
+            transactions,
             ambiguous,
         };
         loaded.reinterpret(conventions);

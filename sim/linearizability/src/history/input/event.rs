@@ -165,7 +165,12 @@ impl Event {
         }
         .data_types();
         if !fitting.contains(&data_type) {
-            let names = fitting.iter().map(|other| other.name()).collect();
+            let mut names = Vec::from_iter(fitting.iter().map(|other| other.name()));
+            if value.as_ref().is_some_and(transaction::is_list_append) {
+                names = vec!["list-append"];
+            } else if fitting == [BuiltinModel::MultiRegister] {
+                names.push("rw-register");
+            }
             return Err(ParseError::WrongModel(data_type, names));
         }
         Ok(Self {
@@ -183,8 +188,6 @@ pub enum Parsed {
     Event(Event),
     /// An operation of the nemesis.
     Nemesis,
-    /// A transaction of Elle's list-append workload.
-    ListAppend,
     /// A log message that is not an operation.
     Other,
 }

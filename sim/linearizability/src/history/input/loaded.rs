@@ -7,6 +7,7 @@ use crate::history::input::convention::{Conventions, FailedCas, Nil};
 use crate::history::input::outcome::Interpretation;
 use crate::history::recorded::{Outcome, RecordedHistory};
 use crate::history::values::ValueId;
+use crate::isolation::Transactions;
 
 /// A history that can be reinterpreted under other conventions.
 #[derive(Clone, Debug)]
@@ -22,6 +23,8 @@ pub struct LoadedHistory {
     pub warnings: Vec<String>,
     /// The keys on which a drain has an unknown outcome, and so may have taken any values.
     pub crashed_drains: BTreeSet<ValueId>,
+    /// The steps of the operations, if a [workload](super::ReadOptions::workload) was given.
+    pub transactions: Option<Transactions>,
     pub(super) ambiguous: Vec<(usize, Interpretation)>,
 }
 

@@ -10,7 +10,6 @@ use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::line_error::ParseError;
 use crate::history::input::text::Line;
-use crate::history::input::transaction;
 
 /// Parses one line.
 pub fn parse(line: &Line, data_type: BuiltinModel) -> Result<Parsed, ParseError> {
@@ -137,9 +136,6 @@ fn operation(
         && rest.starts_with('\t')
     {
         return Err(ParseError::TextAfterValue(reader.rest().trim().into()));
-    }
-    if name == "txn" && value.as_ref().is_some_and(transaction::is_list_append) {
-        return Ok(Some(Parsed::ListAppend));
     }
     let event = Event::named(line, id, kind, name, value, data_type)?;
     Ok(Some(Parsed::Event(Event { has_error, ..event })))

@@ -86,17 +86,18 @@ pub fn parse(
         return Ok(Parsed::Nemesis);
     }
     let value = map.field("value")?;
-    if matches!(function, None | Some("txn"))
-        && value.as_ref().is_some_and(transaction::is_list_append)
-    {
-        return Ok(Parsed::ListAppend);
-    }
     let kind_field = kind_field.ok_or(missing("type"))?;
     let kind = kind.ok_or(ParseError::UnknownName("type", kind_field, KINDS))?;
     let function = match (function, &function_field) {
         (Some(name), _) => name,
         // Elle's histories may omit `:f :txn`.
-        (None, None) if value.as_ref().is_some_and(transaction::is_read_write) => "txn",
+        (None, None)
+            if value.as_ref().is_some_and(|it| {
+                transaction::is_read_write(it) || transaction::is_list_append(it)
+            }) =>
+        {
+            "txn"
+        }
         (None, None) => return Err(missing("f")),
         (None, Some(other)) => {
             return Err(ParseError::UnknownName(

@@ -3,6 +3,7 @@
 use crate::history::data_type::BuiltinModel;
 use crate::history::input::convention::{ConventionOverrides, Nil};
 use crate::history::input::format::Format;
+use crate::isolation::Workload;
 
 /// Where the time of an event in a JSON or EDN map comes from.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,6 +30,9 @@ pub struct ReadOptions {
     pub wanted: ConventionOverrides,
     /// Where times come from.
     pub time_field: TimeField,
+    /// With [`BuiltinModel::MultiRegister`], reads the transactions of this workload into
+    /// [`LoadedHistory::transactions`](super::LoadedHistory::transactions).
+    pub workload: Option<Workload>,
     /// Whether the operations of a queue are only counted, so that their order and pairing do not matter.
     pub(crate) only_counts: bool,
 }
@@ -42,6 +46,7 @@ impl ReadOptions {
             format: Format::Auto,
             wanted: ConventionOverrides::default(),
             time_field: TimeField::Default,
+            workload: None,
             only_counts: false,
         }
     }

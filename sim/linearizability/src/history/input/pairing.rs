@@ -8,11 +8,13 @@ use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::line_error::EventError;
 use crate::history::input::outcome::{self, Interpretation};
+use crate::history::input::steps;
 use crate::history::input::time::Timestamp;
 use crate::history::input::timeline::{ProcessOrder, Timeline};
 use crate::history::input::tuples::{self, Layout};
-use crate::history::recorded::{NEVER, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::recorded::{Invocation, NEVER, Outcome, RecordedHistory, RecordedOperation};
 use crate::history::values::{ABSENT, ValueId};
+use crate::isolation::{Transactions, Workload};
 
 /// A history under construction.
 pub struct Pairing {
@@ -30,6 +32,8 @@ pub struct Pairing {
     pub ignored_result: Option<u32>,
     /// The first line in which a dequeue's nil counts as an enqueued nil.
     pub ambiguous_nil: Option<u32>,
+    /// The steps of the operations, if those are Elle's transactions.
+    pub transactions: Option<Transactions>,
     /// For each key on which nil was enqueued, the number of those that were not delivered.
     nil_messages: BTreeMap<Option<String>, u32>,
     data_type: BuiltinModel,
@@ -72,8 +76,9 @@ fn members_of(value: &Edn) -> Option<Vec<Edn>> {
 
 impl Pairing {
     /// A history without operations.
-    pub fn new(data_type: BuiltinModel) -> Self {
+    pub fn new(data_type: BuiltinModel, workload: Option<Workload>) -> Self {
         Self {
+            transactions: workload.map(Transactions::new),
             history: RecordedHistory::default(),
             timeline: Timeline::default(),
             order: ProcessOrder::Sequential,
@@ -242,12 +247,24 @@ impl Pairing {
         if index >= (1 << 31) - 1 {
             return Err(EventError::TooManyOperations);
         }
+        let (call, key) = (
+            self.timeline.record(event, index)?,
+            self.key(event, layout)?,
+        );
+        let RecordedHistory { values, keys, .. } = &mut self.history;
+        let asked = match &mut self.transactions {
+            Some(all) => {
+                steps::called(all, event.value.as_ref(), keys[key as usize], values)?;
+                Invocation::Txn(ABSENT)
+            }
+            None => outcome::invocation_of(event, self.data_type, values)?,
+        };
         let operation = RecordedOperation {
-            call: self.timeline.record(event, index)?,
+            call,
             ret: NEVER,
             place: event.place,
-            key: self.key(event, layout)?,
-            asked: outcome::invocation_of(event, self.data_type, &mut self.history.values)?,
+            key,
+            asked,
             outcome: Outcome::Unknown,
             process: process.index,
             lines: [event.line, 0],
@@ -308,7 +325,13 @@ impl Pairing {
             let text = |key| values.json(key).to_string();
             return Err(differs("key", text(invoked), text(key)));
         }
-        let reading = outcome::completed(event, operation, self.data_type, values)?;
+        let reading = match &mut self.transactions {
+            Some(all) if event.kind == Kind::Ok => {
+                steps::returned(all, index as u32, event.value.as_ref(), invoked, values)?;
+                Interpretation::Certain(Outcome::Ok(ABSENT))
+            }
+            _ => outcome::completed(event, operation, self.data_type, values)?,
+        };
         operation.outcome = match reading {
             Interpretation::Certain(outcome) => outcome,
             Interpretation::Nil([outcome, _]) | Interpretation::FailedCas([_, outcome]) => {

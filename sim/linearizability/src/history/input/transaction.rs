@@ -10,13 +10,8 @@ use crate::history::values::{ABSENT, ValueId, Values};
 
 const EXPECTED: EventError = EventError::InvalidArgument(
     "the value of a txn",
-    "a list of [read key value] and [write key value]",
+    "a list of [read key value] and [write key value]; [append key element] needs `--model list-append`",
 );
-
-/// The error for a history of Elle's list-append workload.
-pub const LIST_APPEND: &str = "this is a transactional list-append history, as Elle's workloads \
-    write it. It needs a checker of isolation levels, and `check-history` is not one. Use Elle \
-    (https://github.com/jepsen-io/elle), for example `elle-cli --model list-append FILE`";
 
 /// Whether `value` is a transaction with an `[:append key element]` step.
 pub fn is_list_append(value: &Edn) -> bool {
