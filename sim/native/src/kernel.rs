@@ -8,6 +8,7 @@
 //! ones are asserted where the state changes. This crate's tests also recount every reference, in
 //! `invariants.rs`.
 
+mod aio;
 mod arguments;
 mod call;
 pub mod calls;
@@ -47,6 +48,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use synod_adapter::Node;
 use synod_adapter::internal::MemoryOp;
 
+use self::aio::Aio;
 use self::arguments::Fd;
 use self::call::{Call, Outcome, Stop};
 use self::calls::shared_memory::SharedSegment;
@@ -87,7 +89,7 @@ pub(crate) enum Effect {
 /// Objects keep each other alive along these arrows:
 ///
 /// ```text
-/// descriptor, call in progress, SCM_RIGHTS message -> open file -> inode, pipe or socket
+/// descriptor, call in progress, AIO request, SCM_RIGHTS message -> open file -> inode, pipe or socket
 /// directory entry, working directory, pipe of a FIFO, shared memory segment -> inode
 /// ```
 ///
@@ -102,6 +104,7 @@ pub(crate) struct Kernel {
     pub local_sockets: LocalSockets,
     pub pipes: Table<Pipe>,
     pub segments: Table<SharedSegment>,
+    pub aio: Aio,
     pub scheduler: SchedulerState,
     pub random: ChaCha8Rng,
     pub boot_id: u128,
@@ -130,6 +133,7 @@ impl Kernel {
             local_sockets: LocalSockets::default(),
             pipes: Table::default(),
             segments: Table::default(),
+            aio: Aio::default(),
             scheduler: SchedulerState::default(),
             boot_id: xxhash_rust::xxh3::xxh3_128(&entropy),
             random,

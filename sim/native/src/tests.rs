@@ -6,6 +6,7 @@
     reason = "the programs under test use threads, clocks and the environment"
 )]
 
+mod aio;
 mod call_sequences;
 mod ext4;
 mod host_independence;
@@ -76,6 +77,15 @@ fn perl(script: &str) -> Program {
 
 /// Boots from `disk`, and returns the end and the output of `program`.
 fn boot(disk: &mut LinuxDisk, seed: u64, program: &Program) -> (Ending, String) {
+    let (ending, output, _) = boot_with_gaps(disk, seed, program);
+    (ending, output)
+}
+
+fn boot_with_gaps(
+    disk: &mut LinuxDisk,
+    seed: u64,
+    program: &Program,
+) -> (Ending, String, Vec<String>) {
     let machine = Standalone {
         command: program.arguments.iter().map(Into::into).collect(),
         environment: program
@@ -89,13 +99,14 @@ fn boot(disk: &mut LinuxDisk, seed: u64, program: &Program) -> (Ending, String) 
         time_limit: None,
     };
     let (mut output, mut errors) = (Vec::new(), Vec::new());
-    let (ending, _) = machine.run(
+    let (ending, gaps) = machine.run(
         disk,
         Streams(Box::new(std::io::empty()), &mut output, &mut errors),
     );
     (
         ending,
         String::from_utf8([output, errors].concat()).unwrap(),
+        gaps,
     )
 }
 

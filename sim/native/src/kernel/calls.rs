@@ -1,5 +1,6 @@
 //! The system calls. [`table`] lists them, and the other modules have their handlers.
 
+mod aio;
 mod attributes;
 mod descriptors;
 mod exec;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Kernel;
 use super::call::Wait;
 use super::descriptors::Object;
+use super::fs::disk::DiskUser;
 use super::fs::inode::Volume;
 use super::fs::tree::Tree;
 use super::net::socket::{Protocol, State};
@@ -25,7 +26,14 @@ pub(super) fn check(kernel: &Kernel) {
             references.extend(blocked.call.file);
         }
     }
-    if let Some(id) = kernel.fs.disk.turn() {
+    for (id, request) in kernel.aio.requests.iter() {
+        assert!(tasks.processes.contains_key(&request.process), "{id:?}");
+        references.extend(request.held_files());
+    }
+    if let Some(DiskUser::Request(id)) = kernel.fs.disk.turn() {
+        assert_eq!(kernel.aio.requests[id].due, None, "{id:?} has the disk");
+    }
+    if let Some(DiskUser::Thread(id)) = kernel.fs.disk.turn() {
         let wait = tasks[id].blocked.as_ref().map(|blocked| blocked.wait);
         assert_eq!(wait, Some(Wait::Uninterruptible), "{id:?} has the disk");
     }

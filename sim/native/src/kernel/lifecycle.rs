@@ -1,20 +1,22 @@
 //! Frees the threads and processes that have ended.
 
-use super::Kernel;
 use super::calls::futex;
+use super::fs::disk::DiskUser;
 use super::fs::mapping;
 use super::hardware::SpaceId;
 use super::signals::{self, IGNORE, SignalInfo};
 use super::tasks::{ChildEvent, Exit, ProcessId, ThreadId, Zombie};
+use super::{Kernel, aio};
 use crate::error::RunnerError;
 
-pub(super) fn free_space_if_unused(kernel: &Kernel, space: SpaceId) {
+pub(super) fn free_space_if_unused(kernel: &mut Kernel, space: SpaceId) {
     if kernel
         .tasks
         .processes
         .values()
         .all(|process| process.space != space)
     {
+        aio::forget_space(kernel, space);
         kernel.hardware.spaces.borrow_mut().remove(&space);
     }
 }
@@ -22,7 +24,7 @@ pub(super) fn free_space_if_unused(kernel: &Kernel, space: SpaceId) {
 pub(super) fn remove_thread(kernel: &mut Kernel, id: ThreadId) {
     if let Some(thread) = kernel.tasks.threads.remove(&id) {
         kernel.memory_of(thread.process).set_vector_state(id, None);
-        kernel.fs.disk.forget(id);
+        kernel.fs.disk.forget(DiskUser::Thread(id));
         // Linux also ignores a list that it cannot follow.
         let _ = futex::abandon_robust_list(kernel, id, &thread);
         if let Some(file) = thread.blocked.and_then(|blocked| blocked.call.file) {
@@ -35,18 +37,17 @@ pub(super) fn remove_thread(kernel: &mut Kernel, id: ThreadId) {
 ///
 /// A process stays while one of its threads has the disk's turn. If it is killed during a `rename`, the
 /// disk still performs that, and the handler must run once more to make the same change to the tree.
+/// It also stays until its AIO requests have completed.
 pub(super) fn remove_exited(kernel: &mut Kernel) -> Result<(), RunnerError> {
-    let at_disk = kernel
-        .fs
-        .disk
-        .turn()
-        .and_then(|id| kernel.tasks.threads.get(&id))
-        .map(|thread| thread.process);
+    let at_disk = match kernel.fs.disk.turn() {
+        Some(DiskUser::Thread(id)) => kernel.tasks.threads.get(&id).map(|thread| thread.process),
+        _ => None,
+    };
     let idle = kernel
         .tasks
         .processes
         .iter()
-        .filter(|(id, _)| Some(**id) != at_disk);
+        .filter(|(id, _)| Some(**id) != at_disk && !kernel.aio.is_used_by(**id));
     for (id, exit) in Vec::from_iter(idle.filter_map(|(id, process)| Some((*id, process.exit?)))) {
         if mapping::try_write_back(kernel)? {
             remove_process(kernel, id, exit);

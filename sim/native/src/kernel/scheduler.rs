@@ -6,12 +6,13 @@ use syscalls::Sysno;
 use super::arguments::Address;
 use super::call::{Call, Outcome, Stop, Wait};
 use super::calls::table::{self, POLLS, QUIET};
+use super::fs::disk::DiskUser;
 use super::memory::{MICROSECOND, MILLISECOND};
 use super::net::sessions;
 use super::platform::Trap;
 use super::signals::{self, SignalInfo};
 use super::tasks::{Blocked, Thread, ThreadId};
-use super::{Kernel, calls, debugger, lifecycle};
+use super::{Kernel, aio, calls, debugger, lifecycle};
 use crate::error::RunnerError;
 use crate::transcript;
 
@@ -119,6 +120,7 @@ fn deadline(kernel: &Kernel) -> Option<u64> {
         .chain(alarms)
         .chain(kernel.files.next_expiry())
         .chain(kernel.fs.disk.retry_at())
+        .chain(kernel.aio.next_start(now))
         .chain(sessions::next_timeout(&kernel.net))
         .min()
         .filter(|time| *time < NEVER)
@@ -146,9 +148,11 @@ pub(super) fn wake(kernel: &mut Kernel) -> Result<(), RunnerError> {
         }) {
             // An earlier handler of this round, such as that of `execve`, may have ended the thread.
             if let Some((call, since)) = unblock(kernel, thread) {
+                aio::advance(kernel, since)?;
                 execute(kernel, call, since)?;
             }
         }
+        aio::advance(kernel, now)?;
         if has_news {
             signals::deliver_pending(kernel)?;
             debugger::check_exit(kernel);
@@ -282,8 +286,9 @@ pub(super) fn execute(kernel: &mut Kernel, mut call: Call, since: u64) -> Result
             1
         };
     }
-    kernel.fs.disk.begin(id);
-    let (transferred, had_turn) = (call.transferred, kernel.fs.disk.turn() == Some(id));
+    let user = DiskUser::Thread(id);
+    kernel.fs.disk.begin(user);
+    let (transferred, had_turn) = (call.transferred, kernel.fs.disk.turn() == Some(user));
     let outcome = calls::handle(kernel, &mut call);
     kernel.fs.disk.end_turn_if_idle();
     match outcome {

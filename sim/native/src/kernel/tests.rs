@@ -283,6 +283,46 @@ fn a_failed_fsync_reaches_each_file_that_was_open_once() {
 }
 
 #[test]
+fn an_aio_request_takes_turns_with_threads_and_reports_a_failed_fsync() {
+    let mut machine = Machine::new(libc::O_DIRECT | libc::O_DSYNC);
+    // This memory has no mappings, so the ring's zeroed index stands at an unused address.
+    let ring = aio::ring::Ring::new(&machine.kernel.hardware, 0, 1).unwrap();
+    let process = machine.kernel.tasks[machine.threads[0]].process;
+    let (space, address) = (machine.kernel.tasks[process].space, Address(2 * BUFFER));
+    machine.kernel.aio.contexts.add(aio::Context {
+        space,
+        address,
+        events: 1,
+        ring,
+    });
+    // A list of one `iocb`, which writes 512 bytes.
+    machine.fill_buffer(&[BUFFER + 8, 7, 0, FILE << 32 | 1, BUFFER, 512, 0, 0, 0]);
+    let submitted = machine.call(0, Sysno::io_submit, &[address.0, 1, BUFFER]);
+    assert_eq!(submitted, Some(Ok(1)));
+    machine.kernel.clock().advance(MILLISECOND);
+    assert_eq!(
+        machine.call(0, Sysno::io_getevents, &[address.0, 1, 1, BUFFER]),
+        None
+    );
+    assert_eq!(
+        machine.call(1, Sysno::lseek, &[FILE, 0, libc::SEEK_END as u64]),
+        None
+    );
+    assert!(matches!(machine.succeed(), DiskOp::Write { offset: 0, .. }));
+    assert_eq!(
+        [machine.result(0), machine.result(1)],
+        [None, Some(Ok(512))]
+    );
+    assert!(matches!(
+        machine.complete(Err(DiskError::Io)),
+        DiskOp::Sync(_)
+    ));
+    assert_eq!(machine.result(0), Some(Ok(1)));
+    let event = machine.memory.words(Address(BUFFER));
+    assert_eq!(event, Ok([7, BUFFER + 8, -libc::EIO as u64]));
+}
+
+#[test]
 fn sync_waits_until_the_disk_works() {
     let mut machine = Machine::new(0);
     machine.call(0, Sysno::sync, &[]);

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use nix::errno::Errno::EACCES;
 
 use crate::kernel::arguments::{Address, Fd};
-use crate::kernel::call::{Call, Outcome, Stop};
+use crate::kernel::call::{Call, Outcome, Stop, Wait};
 use crate::kernel::fs::lookup::{FileArgument, PathAt};
 use crate::kernel::loading::{LoadedProgram, ProgramLoader};
 use crate::kernel::platform::Program;
@@ -27,6 +27,9 @@ pub(super) fn execveat(
         .ok_or(EACCES)?;
     // Another thread of the process may be in the middle of a change.
     kernel.fs.disk.wait_for_turn()?;
+    if kernel.aio.is_used_by(call.process) {
+        return Err(Wait::Uninterruptible.into());
+    }
     let environment = call.memory.strings(environment)?;
     // `getenv` finds the first of two variables with one name.
     let variables = environment

@@ -9,9 +9,9 @@ use syscalls::Sysno;
 
 use super::transfers::Position::{self, At, Current};
 use super::{
-    attributes, descriptors, exec, files, futex, identity, mappings, messages, metadata, paths,
-    polling, processes, resources, shared_memory, signals, socket_options, sockets, system, time,
-    timers, transfers, waiting,
+    aio, attributes, descriptors, exec, files, futex, identity, mappings, messages, metadata,
+    paths, polling, processes, resources, shared_memory, signals, socket_options, sockets, system,
+    time, timers, transfers, waiting,
 };
 use crate::kernel::Kernel;
 use crate::kernel::arguments::{Address, Argument, Fd, Millis, Text, Timespec, Timeval};
@@ -39,7 +39,6 @@ pub(crate) const REFUSED: &[(Errno, &[Sysno])] = &[
     (ENOSYS, &[
         Sysno::fanotify_init, Sysno::fanotify_mark, Sysno::futex_waitv, Sysno::get_mempolicy, Sysno::get_robust_list,
         Sysno::getdents, Sysno::inotify_add_watch, Sysno::inotify_init, Sysno::inotify_init1, Sysno::inotify_rm_watch,
-        Sysno::io_cancel, Sysno::io_destroy, Sysno::io_getevents, Sysno::io_pgetevents, Sysno::io_setup, Sysno::io_submit,
         Sysno::io_uring_enter, Sysno::io_uring_register, Sysno::io_uring_setup, Sysno::landlock_add_rule,
         Sysno::landlock_create_ruleset, Sysno::landlock_restrict_self, Sysno::mbind, Sysno::memfd_secret, Sysno::migrate_pages,
         Sysno::modify_ldt, Sysno::move_pages, Sysno::mq_getsetattr, Sysno::mq_notify, Sysno::mq_open, Sysno::mq_timedreceive,
@@ -189,6 +188,18 @@ calls! {
         => transfers::sendfile(kernel, call, to, (from, offset), count);
     copy_file_range(from: Fd, from_offset: Address, to: Fd, to_offset: Address, count: u64, flags: u32) [FOLLOWS_STORES]
         => transfers::copy_file_range(kernel, call, (from, from_offset), (to, to_offset), count, flags);
+
+    // Asynchronous I/O.
+    io_setup(events: u32, context: Address) [QUIET] "More than 256 contexts on a machine are refused." => aio::io_setup(kernel, call, events, context);
+    io_destroy(context: Address) => aio::io_destroy(kernel, call, context);
+    io_submit(context: Address, count: i64, list: Address) [FOLLOWS_STORES]
+        "`IOCB_CMD_POLL` is refused, as is a transfer above 256 MiB, or on anything but a regular file. See [AIO](#asynchronous-io)."
+        => aio::io_submit(kernel, call, context, count, list);
+    io_cancel(_context: Address, block: Address) [QUIET] => aio::io_cancel(call, block);
+    io_getevents(context: Address, least: i64, most: i64, events: Address, timeout: Timespec) [QUIET | POLLS | NEVER_RESTARTS]
+        => aio::io_pgetevents(kernel, call, context, [least, most], events, timeout, Address::NULL);
+    io_pgetevents(context: Address, least: i64, most: i64, events: Address, timeout: Timespec, masks: Address) [QUIET | POLLS | NEVER_RESTARTS]
+        => aio::io_pgetevents(kernel, call, context, [least, most], events, timeout, masks);
 
     // Descriptors.
     close(fd: Fd) [FOLLOWS_STORES] => descriptors::close(kernel, call, fd);

@@ -83,7 +83,11 @@ impl Source {
     }
 }
 
-fn check_alignment(file: &OpenFile, buffers: &Buffers, position: Position) -> nix::Result<()> {
+pub(super) fn check_alignment(
+    file: &OpenFile,
+    buffers: &Buffers,
+    position: Position,
+) -> nix::Result<()> {
     let mut numbers = buffers
         .0
         .iter()
@@ -96,7 +100,7 @@ fn check_alignment(file: &OpenFile, buffers: &Buffers, position: Position) -> ni
     )
 }
 
-fn check_flags(kernel: &mut Kernel, call: &Call, flags: i32) -> Outcome<()> {
+pub(super) fn check_flags(kernel: &mut Kernel, call: &Call, flags: i32) -> Outcome<()> {
     match flags & !(libc::RWF_HIPRI | libc::RWF_DSYNC | libc::RWF_SYNC | libc::RWF_APPEND) {
         0 => Ok(()),
         others => kernel.refuse(
@@ -312,6 +316,7 @@ fn write_file(
         _ => source.next(call, room as usize)?.into(),
     };
     let count = content::write(&mut kernel.fs, inode, offset, call.staged.insert(data))?;
+    kernel.fs.tree[inode].has_dirty_pages = !kernel.files[id].has(libc::O_DIRECT);
     if position == Position::Current {
         kernel.files[id].position = offset + count;
     }

@@ -2,7 +2,7 @@
 //!
 //! The disk completes operations in any order, so calls take turns: from its first operation to its
 //! end, a call has the disk and the data folder to itself. An fsync ends the turn when it is submitted,
-//! and then blocks only its own thread.
+//! and then blocks only its own thread. An AIO request takes turns like a thread.
 //!
 //! For example, threads A and B each append 3 bytes to an empty file:
 //!
@@ -21,6 +21,7 @@ use synod_adapter::internal::{DiskDetail, FileStatus};
 use synod_adapter::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use super::inode::InodeId;
+use crate::kernel::aio::RequestId;
 use crate::kernel::call::{Outcome, Stop, Wait};
 use crate::kernel::memory::MILLISECOND;
 use crate::kernel::tasks::ThreadId;
@@ -38,7 +39,20 @@ pub(crate) struct DiskRequest {
     pub detail: Option<DiskDetail>,
 }
 
-/// The operation for which the thread that has the turn waits.
+/// Something that can wait for the disk.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum DiskUser {
+    Thread(ThreadId),
+    Request(RequestId),
+}
+
+impl Default for DiskUser {
+    fn default() -> Self {
+        Self::Thread(ThreadId::default())
+    }
+}
+
+/// The operation for which the user that has the turn waits.
 #[derive(Clone)]
 struct Pending {
     request: DiskRequest,
@@ -50,30 +64,30 @@ struct Pending {
 /// - Without a `turn`, nothing is `pending` or `completed`.
 /// - `completed` has each operation once, because a retry finds its result by the operation.
 /// - Only an operation that `must_succeed` has a `retry_at`.
-/// - The thread that has the turn is in an uninterruptible call, so its handler will run again.
+/// - A thread that has the turn is in an uninterruptible call, so its handler will run again.
 #[derive(Clone, Default)]
 pub(crate) struct DiskQueue {
     /// The operations to submit, oldest first.
     pub outgoing: Vec<DiskRequest>,
     /// Whether a program has got an error of the disk.
     pub has_failed: bool,
-    /// The thread whose handler is running.
-    caller: ThreadId,
-    turn: Option<ThreadId>,
+    /// The user whose handler is running.
+    caller: DiskUser,
+    turn: Option<DiskUser>,
     pending: Option<Pending>,
     /// The results of this turn. Its handler gets them again each time that it runs.
     completed: Vec<(DiskOp, DiskResult)>,
-    /// The fsyncs in progress, each with its thread if that still waits.
-    fsyncs: BTreeMap<OpId, (Option<ThreadId>, InodeId)>,
-    /// The threads that have submitted an fsync, with its result once it has completed.
-    fsync_results: BTreeMap<ThreadId, Option<nix::Result<()>>>,
+    /// The fsyncs in progress, each with its user if that still waits.
+    fsyncs: BTreeMap<OpId, (Option<DiskUser>, InodeId)>,
+    /// The users that have submitted an fsync, with its result once it has completed.
+    fsync_results: BTreeMap<DiskUser, Option<nix::Result<()>>>,
     submitted: u64,
     now: u64,
 }
 
 impl DiskQueue {
-    /// Names the thread whose handler runs next.
-    pub fn begin(&mut self, caller: ThreadId) {
+    /// Names the user whose handler runs next.
+    pub fn begin(&mut self, caller: DiskUser) {
         if self.turn.is_none() {
             let pending = self.pending.as_ref().map(|pending| &pending.request);
             assert!(pending.is_none(), "no thread waits for {pending:?}");
@@ -82,14 +96,14 @@ impl DiskQueue {
         self.caller = caller;
     }
 
-    /// Returns the thread that has the turn.
-    pub const fn turn(&self) -> Option<ThreadId> {
+    /// Returns the user that has the turn.
+    pub const fn turn(&self) -> Option<DiskUser> {
         self.turn
     }
 
     pub fn wait_for_turn(&self) -> Outcome<()> {
         match self.turn {
-            Some(thread) if thread != self.caller || self.pending.is_some() => Err(WAIT),
+            Some(user) if user != self.caller || self.pending.is_some() => Err(WAIT),
             _ => Ok(()),
         }
     }
@@ -170,11 +184,11 @@ impl DiskQueue {
         }
     }
 
-    /// Discards the result of the fsync of `thread`. After an `execve`, another thread can have that id.
-    pub fn forget(&mut self, thread: ThreadId) {
-        self.fsync_results.remove(&thread);
+    /// Discards the result of the fsync of `user`. After an `execve`, another thread can have the same id.
+    pub fn forget(&mut self, user: DiskUser) {
+        self.fsync_results.remove(&user);
         for (waiter, _) in self.fsyncs.values_mut() {
-            waiter.take_if(|waiter| *waiter == thread);
+            waiter.take_if(|waiter| *waiter == user);
         }
     }
 
@@ -205,11 +219,11 @@ impl DiskQueue {
             }
             return None;
         }
-        let ((thread, inode), result) =
+        let ((user, inode), result) =
             (self.fsyncs.remove(&id)?, result.map(drop).map_err(errno_of));
         // The thread may have been killed. The error still counts for the other users of the inode.
-        if let Some(thread) = thread {
-            self.fsync_results.insert(thread, Some(result));
+        if let Some(user) = user {
+            self.fsync_results.insert(user, Some(result));
         }
         self.has_failed |= result.is_err();
         Some((inode, result.err()?))
@@ -250,7 +264,11 @@ mod tests {
 
     #[test]
     fn the_fsync_of_a_removed_thread_does_not_answer_its_successor() {
-        let (mut disk, thread, inode) = (DiskQueue::default(), ThreadId(7), InodeId::FIRST);
+        let (mut disk, thread, inode) = (
+            DiskQueue::default(),
+            DiskUser::Thread(ThreadId(7)),
+            InodeId::FIRST,
+        );
         let fsync = |disk: &mut DiskQueue| disk.fsync(inode, FileName::new("log"), None).ok();
         disk.begin(thread);
         assert_eq!(fsync(&mut disk), None);

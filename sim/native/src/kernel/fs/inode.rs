@@ -93,6 +93,8 @@ pub(crate) struct Inode {
     pub length: u64,
     /// Whether `fallocate` has reserved space beyond `length` since the last truncation in this boot.
     pub has_spare_space: bool,
+    /// Whether the last write was buffered, and no fsync has followed. Direct I/O would wait for its write-back.
+    pub has_dirty_pages: bool,
     /// The value of `F_SET_RW_HINT`.
     pub write_hint: u64,
     pub permissions: u32,
@@ -123,6 +125,7 @@ impl Inode {
             host_file: None,
             length,
             has_spare_space: false,
+            has_dirty_pages: false,
             write_hint: 0,
             permissions,
             accessed: None,

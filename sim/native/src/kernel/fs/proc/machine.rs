@@ -1,12 +1,12 @@
 //! The files of `/proc` that describe the machine.
 
-use crate::kernel::Kernel;
 use crate::kernel::memory::{SECOND, TICK};
 use crate::kernel::net::address::Family;
 use crate::kernel::net::listing;
 use crate::kernel::net::netlink::interfaces;
 use crate::kernel::net::socket::Protocol;
 use crate::kernel::platform::MEMORY_BYTES;
+use crate::kernel::{Kernel, aio};
 
 /// The version of Linux that the kernel emulates.
 pub(crate) const RELEASE: &str = "6.1.0";
@@ -26,6 +26,8 @@ pub(crate) const FILES: &[(&str, Generator)] = &[
     ("net/udp", |kernel| listing::table(kernel, Family::V4, Protocol::Udp)),
     ("net/udp6", |kernel| listing::table(kernel, Family::V6, Protocol::Udp)),
     ("stat", |kernel| statistics(kernel)),
+    ("sys/fs/aio-max-nr", |_| aio::EVENTS_MAX.to_string()),
+    ("sys/fs/aio-nr", |kernel| kernel.aio.reserved_events().to_string()),
     ("sys/fs/file-max", |_| i64::MAX.to_string()),
     ("sys/fs/pipe-max-size", |_| "1048576".into()),
     ("sys/kernel/hostname", |kernel| kernel.net.node.to_string()),
