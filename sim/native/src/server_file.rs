@@ -198,6 +198,10 @@ pub(crate) struct ServerFile {
     /// A listed value may have several words, or shell code. Any other value needs `--set`, and stays one word.
     #[serde(default)]
     pub options: BTreeMap<String, Placed<Vec<OptionValue>>>,
+    /// Further placeholders, each with its value for the first founder and for every other replica, such as
+    /// `["", "--join {others}"]`. The values may have built-in placeholders.
+    #[serde(default)]
+    pub first: BTreeMap<String, [Template; 2]>,
     /// Further placeholders, each with its value for a founder and for a member that joins later. The values
     /// may have built-in placeholders.
     #[serde(default)]
@@ -315,6 +319,11 @@ impl ServerFile {
         (self.tolerates.iter()).any(|it| matches!(it, Kill | PowerLoss | Rollback))
     }
 
+    /// Returns the placeholders that have two values.
+    pub fn pairs(&self) -> impl Iterator<Item = (&String, &[Template; 2])> {
+        self.first.iter().chain(&self.join).chain(&self.upgrade)
+    }
+
     pub fn commands(&self) -> impl Iterator<Item = &Template> {
         let of_clients = self.client.command.iter().chain(&self.client.model);
         [&self.command]
@@ -372,6 +381,9 @@ pub(crate) struct ClientRules {
     /// How keys and values appear in requests and replies.
     #[serde(default)]
     pub encoding: Encoding,
+    /// Whether the server adds a newline to the value that it returns. Clients then remove one final `\n` or `\r\n`.
+    #[serde(default, rename = "trim-newline")]
+    pub trim_newline: bool,
     /// Further headers of every HTTP request.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,

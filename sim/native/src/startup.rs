@@ -35,7 +35,7 @@ pub(crate) struct Startup {
 impl Startup {
     /// Returns `None` if `replica` has no command to run.
     pub fn new(file: &'static ServerFile, replica: &Placeholders<'_>, now: u64) -> Option<Self> {
-        let is_first = replica.deployment.founders.first() == Some(&replica.node);
+        let is_first = replica.is_first_founder();
         let commands = [
             ("bootstrap", file.bootstrap.as_ref().filter(|_| is_first)),
             ("ready", file.ready.as_ref()),

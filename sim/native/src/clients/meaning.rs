@@ -161,7 +161,7 @@ pub(super) fn of_operation(
     let matches = |pattern: Option<&Pattern>, default: bool| {
         pattern.map_or(default, |it| it.0.is_match(&text))
     };
-    let value = || value_in(&reply.body, operation.value.as_deref(), rules.encoding);
+    let value = || value_in(&reply.body, operation.value.as_deref(), rules);
     match action {
         _ if reply.evidence == Evidence::Inconclusive => Meaning::Unrecognised,
         Action::Get if matches(operation.absent.as_ref(), text == "nil") => {
@@ -224,8 +224,8 @@ pub(super) fn of_lock(
     outcome
 }
 
-fn value_in(body: &[u8], pointer: Option<&String>, encoding: Encoding) -> Option<Vec<u8>> {
-    let bytes = match pointer {
+fn value_in(body: &[u8], pointer: Option<&String>, rules: &ClientRules) -> Option<Vec<u8>> {
+    let mut bytes = match pointer {
         Some(pointer) => serde_json::from_slice::<Value>(body)
             .ok()?
             .pointer(pointer)?
@@ -234,7 +234,10 @@ fn value_in(body: &[u8], pointer: Option<&String>, encoding: Encoding) -> Option
             .to_vec(),
         None => body.to_vec(),
     };
-    decode(bytes, encoding)
+    if rules.trim_newline && bytes.pop_if(|byte| *byte == b'\n').is_some() {
+        bytes.pop_if(|byte| *byte == b'\r');
+    }
+    decode(bytes, rules.encoding)
 }
 
 pub(super) fn decode(bytes: Vec<u8>, encoding: Encoding) -> Option<Vec<u8>> {

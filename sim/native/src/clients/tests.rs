@@ -131,6 +131,24 @@ fn arguments_are_escaped_for_their_place() {
 }
 
 #[test]
+fn only_trim_newline_removes_a_newline_and_only_one() {
+    let plain = HTTP.replace(r#"value = "/v/0", "#, "");
+    for (keys, body, value) in [
+        ("", "x\n", "x\n"),
+        ("trim-newline = true", "x\n", "x"),
+        ("trim-newline = true", "x\r\n", "x"),
+        ("trim-newline = true", "x \n\n", "x \n"),
+        ("trim-newline = true", "x\r", "x\r"),
+        ("trim-newline = true", "\n", ""),
+        ("trim-newline = true\nencoding = 'base64'", "eA==\n", "x"),
+    ] {
+        let reply = format!("HTTP/1.0 200 OK\r\n\r\n{body}");
+        let (_, result, _) = exchange(&format!("{keys}{plain}"), Action::Get, &reply);
+        assert_eq!(result, read(Some(value)), "{keys}: {body:?}");
+    }
+}
+
+#[test]
 fn replies_mean_what_the_rules_say() {
     let value = || Some(b"x"[..].into());
     let chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{\"v\":\r\n6\r\n[\"x\"]}\r\n0\r\nA: b\r\n\r\n";

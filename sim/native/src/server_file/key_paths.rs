@@ -5,7 +5,7 @@ use std::ops::Range;
 use toml::de::{DeTable, DeValue};
 
 /// The keys that decide whether a replica starts, finds its peers and gets requests.
-const OF_START: [&str; 16] = [
+const OF_START: [&str; 17] = [
     "command",
     "programs",
     "init",
@@ -13,6 +13,7 @@ const OF_START: [&str; 16] = [
     "files",
     "env",
     "options",
+    "first",
     "join",
     "upgrade",
     "peer",

@@ -99,6 +99,11 @@ impl<'a> Placeholders<'a> {
             .map_or(&self.deployment.founders, |it| &it.members)
     }
 
+    /// Returns whether this replica forms the cluster. It does not if it joins again later, on a new machine.
+    pub fn is_first_founder(&self) -> bool {
+        self.deployment.joining.is_none() && self.deployment.founders.first() == Some(&self.node)
+    }
+
     /// Returns how many times faster than the simulator's clocks those of the server run.
     pub fn clock_speed(&self) -> u64 {
         let (asked, _) = self.setup.knobs.election_timeout;
@@ -138,6 +143,10 @@ impl<'a> Placeholders<'a> {
                 settings
                     .heartbeat
                     .min(Span(settings.election_timeout.0.0 / 5)),
+            ),
+            name if self.file.first.contains_key(name) => self.fill_with(
+                &self.file.first[name][usize::from(!self.is_first_founder())],
+                escape,
             ),
             name if self.file.join.contains_key(name) => self.fill_with(
                 &self.file.join[name][usize::from(self.deployment.joining.is_some())],

@@ -53,6 +53,23 @@ fn placeholders_are_filled_in() {
 }
 
 #[test]
+fn only_the_first_founder_gets_the_first_value() {
+    let keys = "first.role = ['new', 'join {others}']\nenv.ROLE = '{role}'\n[client]";
+    let host = RealHost::new("/");
+    let file = parse(&VALID.replace("[client]", keys), &host).unwrap();
+    let mut trial = trial_setup(&file);
+    trial.1.founders = vec![Node(1), Node(2)];
+    let role = |trial: &_, node| Placeholders::new(&file, &host, trial, node).fill("{role}");
+    assert_eq!(role(&trial, Node(1)), "new");
+    assert_eq!(role(&trial, Node(2)), "join r2=10.0.0.2");
+    trial.1.joining = Some(synod_adapter::server::Joining {
+        number: 1,
+        members: vec![Node(1), Node(2)],
+    });
+    assert_eq!(role(&trial, Node(1)), "join r3=10.0.0.3");
+}
+
+#[test]
 fn log_lines_announce_roles() {
     let patterns = valid().leader.unwrap();
     let roles = ["r1 leads 7", "r1 runs", "r1 follows", "other"]
@@ -127,6 +144,18 @@ fn each_error_points_at_its_cause() {
             "join.size = ['a', 'b']\n[client]",
             "'a'",
             "exists already",
+        ),
+        (
+            "[client]",
+            "first.x = ['a', 'b']\njoin.x = ['c', 'd']\nenv.X = '{x}'\n[client]",
+            "'c'",
+            "exists already",
+        ),
+        (
+            "[client]",
+            "first.x = ['a', 'b']\n[client]",
+            "'a'",
+            "nothing uses",
         ),
         (
             "[client]",

@@ -185,11 +185,7 @@ impl Validator<'_> {
             );
         }
         let mut taken = [OF_CLUSTER, OF_PEER, &[OTHERS, LOCAL]].concat();
-        let pairs = file
-            .join
-            .iter()
-            .chain(&file.upgrade)
-            .map(|(name, it)| (name, it[0].place()));
+        let pairs = file.pairs().map(|(name, it)| (name, it[0].place()));
         for (name, place) in file
             .options
             .iter()
@@ -279,12 +275,12 @@ impl Validator<'_> {
     fn check_templates(&mut self) {
         let file = self.file;
         let options = Vec::from_iter(file.options.keys().map(String::as_str));
-        let [join, upgrade] =
-            [&file.join, &file.upgrade].map(|it| Vec::from_iter(it.keys().map(String::as_str)));
+        let [first, join, upgrade] = [&file.first, &file.join, &file.upgrade]
+            .map(|it| Vec::from_iter(it.keys().map(String::as_str)));
         let plain = [OF_PEER, &[OTHERS, LOCAL], OF_CLUSTER, &options].concat();
-        let all = [&plain[..], &join, &upgrade].concat();
+        let all = [&plain[..], &first, &join, &upgrade].concat();
         let mut used = Vec::new();
-        for it in file.join.values().chain(file.upgrade.values()).flatten() {
+        for it in file.pairs().flat_map(|it| it.1) {
             used.extend(self.check_placeholders(it, it.place(), &plain));
         }
         for it in file
@@ -307,7 +303,7 @@ impl Validator<'_> {
         {
             used.extend(self.check_placeholders(it, it.place(), &all));
         }
-        for (name, [first, _]) in file.join.iter().chain(&file.upgrade) {
+        for (name, [first, _]) in file.pairs() {
             let placeholder = format!("{{{name}}}");
             let mut templates = file
                 .commands()
@@ -374,6 +370,7 @@ impl Validator<'_> {
             for name in names_in(command.split_whitespace().next().unwrap_or_default()) {
                 let tables = [
                     ("upgrade", file.upgrade.contains_key(&name)),
+                    ("first", file.first.contains_key(&name)),
                     ("join", file.join.contains_key(&name)),
                     ("options", file.options.contains_key(&name)),
                 ];

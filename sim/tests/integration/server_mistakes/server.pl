@@ -34,6 +34,7 @@ while ($verb eq 'call') {
 open(SETTINGS, '<', 'settings') && <SETTINGS> eq "node $name" or die "invalid settings\n";
 $verb eq 'serve' && $state =~ /^(new|existing)$/ && $ENV{COLOUR} eq 'blue' && -e 'cluster' && -e 'member'
     or die "invalid arguments\n";
+!exists $ENV{ROLE} || $ENV{ROLE} eq ($name eq 'r1' ? 'primary' : 'backup') or die "invalid role\n";
 print STDERR $name eq 'r1' ? "candidate in term 1\nleader in term 1\n" : "follower\n";
 
 %oldest = (watch => 1, log => 1);

@@ -45,6 +45,7 @@ impl Validator<'_> {
             ("model", client.model.is_some(), has_program),
             ("operations", client.operations.is_some(), uses_lines),
             ("lock", client.lock.is_some(), !uses_lines),
+            ("trim-newline", client.trim_newline, !uses_lines),
             ("retry", client.retry.is_some(), !uses_lines),
             ("unknown", client.unknown.is_some(), !uses_lines),
             ("missing", client.missing.is_some(), !uses_lines),

@@ -30,7 +30,7 @@ pub(crate) fn warnings(file: &ServerFile, text: &str) -> Vec<Problem> {
 }
 
 fn unused_placeholders(file: &ServerFile) -> Vec<Problem> {
-    let pairs = file.join.values().chain(file.upgrade.values()).flatten();
+    let pairs = file.pairs().flat_map(|it| it.1);
     let templates = (file.commands().chain(pairs).chain(&file.peer))
         .chain(file.env.values())
         .chain(file.files.values());
@@ -98,7 +98,7 @@ fn ignored_values(text: &str) -> Vec<Problem> {
     let file = DeTable::parse(text)
         .map(Spanned::into_inner)
         .unwrap_or_default();
-    let tables = ["join", "upgrade"]
+    let tables = ["first", "join", "upgrade"]
         .into_iter()
         .filter_map(|key| file.get(key)?.get_ref().as_table());
     let pairs = tables
