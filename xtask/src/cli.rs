@@ -40,7 +40,7 @@ enum Task {
     CheckSharedBuild,
     /// Install `synod` from a git URL, from `cargo package` output and from an archive, and run a sweep with each
     CheckInstall,
-    /// Compare the emulated kernel with Linux, on the test suites of CPython and Go
+    /// Compare the emulated kernel with Linux, on the test suites of CPython, Go and libaio
     Conformance(conformance::Arguments),
     /// Replay runs of servers from their bundles in QEMU, with another kernel and other CPUs
     OtherMachine(other_machine::Arguments),

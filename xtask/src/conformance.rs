@@ -1,4 +1,4 @@
-//! `conformance`: runs the test suites of CPython and Go on Linux and on the emulated kernel, test by test.
+//! `conformance`: runs the test suites of CPython, Go and libaio on Linux and on the emulated kernel, test by test.
 
 mod suite;
 

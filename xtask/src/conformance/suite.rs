@@ -1,4 +1,4 @@
-//! A module of CPython's tests or a package of Go's, and the two kernels on which it runs.
+//! A module of CPython's tests, a package of Go's or libaio's harness, and the two kernels on which it runs.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,6 +13,7 @@ use crate::process;
 /// The interpreter for which Debian's `libpython3.11-testsuite` is installed.
 const PYTHON: &str = "/usr/bin/python3";
 const DRIVER: &str = include_str!("../../conformance/cpython.py");
+const LIBAIO_DRIVER: &str = include_str!("../../conformance/libaio.sh");
 /// The real seconds after which a batch of tests is killed.
 const BATCH_SECONDS: &str = "600";
 
@@ -41,7 +42,8 @@ pub enum Outcome {
 }
 
 enum Language {
-    Python,
+    /// A driver of this project, which takes the names of the tests.
+    Script,
     Go,
 }
 
@@ -54,6 +56,9 @@ pub struct Suite {
 impl Suite {
     /// Puts the program of the suite `name` into `scratch`, which every user can write.
     pub fn prepare(name: &str, scratch: &Path) -> Result<Self> {
+        if name == "libaio/harness" {
+            return Self::of_libaio(scratch);
+        }
         let Some(package) = name.strip_prefix("go/") else {
             let driver = scratch.join("cpython.py");
             fs::write(&driver, DRIVER)?;
@@ -63,7 +68,7 @@ impl Suite {
                 name.trim_start_matches("python/").into(),
             ];
             return Ok(Self {
-                language: Language::Python,
+                language: Language::Script,
                 command,
                 folder: scratch.to_owned(),
             });
@@ -80,6 +85,21 @@ impl Suite {
             language: Language::Go,
             command: vec![program],
             folder,
+        })
+    }
+
+    /// Builds the harness of Debian's source package.
+    fn of_libaio(scratch: &Path) -> Result<Self> {
+        let build = "apt-get source libaio && mv libaio-*/ libaio && make -C libaio/src libaio.a && make -C libaio/harness";
+        process::stdout(Command::new("sh").args(["-c", build]).current_dir(scratch)).context(
+            "cannot build libaio's harness; it needs a deb-src entry for apt, and dpkg-dev",
+        )?;
+        let driver = scratch.join("libaio.sh");
+        fs::write(&driver, LIBAIO_DRIVER)?;
+        Ok(Self {
+            language: Language::Script,
+            command: vec!["sh".into(), driver, scratch.join("libaio/harness")],
+            folder: scratch.to_owned(),
         })
     }
 
@@ -129,7 +149,7 @@ impl Suite {
         {
             let mut command = self.command(kernel);
             match self.language {
-                Language::Python => command.args(rest),
+                Language::Script => command.args(rest),
                 Language::Go => command
                     .args(["-test.v", "-test.short", "-test.timeout=120s"])
                     .arg(format!("-test.run=^{first}$")),
