@@ -5,7 +5,7 @@
 #   server.pl mark FILE                        creates a file that the server needs
 #
 # Modes: `lenient` accepts unknown requests and parameters, and `deaf` ignores acks. With `hang=WORD` or
-# `refuse=WORD`, r3 treats the requests with that path so.
+# `refuse=WORD`, r3 treats the requests with that path so. Only r1 may have `role=primary`.
 use Socket;
 $SIG{PIPE} = 'IGNORE';
 
@@ -34,7 +34,7 @@ while ($verb eq 'call') {
 open(SETTINGS, '<', 'settings') && <SETTINGS> eq "node $name" or die "invalid settings\n";
 $verb eq 'serve' && $state =~ /^(new|existing)$/ && $ENV{COLOUR} eq 'blue' && -e 'cluster' && -e 'member'
     or die "invalid arguments\n";
-!exists $ENV{ROLE} || $ENV{ROLE} eq ($name eq 'r1' ? 'primary' : 'backup') or die "invalid role\n";
+!$mode{role} || ($mode{role} eq 'primary') == ($name eq 'r1') or die "invalid role\n";
 print STDERR $name eq 'r1' ? "candidate in term 1\nleader in term 1\n" : "follower\n";
 
 %oldest = (watch => 1, log => 1);
