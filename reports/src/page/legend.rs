@@ -83,7 +83,7 @@ const GROUPS: [Group; 8] = [
         title: "Faults",
         hue: 5,
         messages: "",
-        events: "fault,is killed,exits,stop,loses power,halts,is paused,is resumed,kill,power-loss,pause,\
+        events: "fault,is killed|exits,loses power,halts,is paused,is resumed,kill|stop,power-loss,pause,\
             crash-in-step,crash-at-trigger,crash-in-recovery,stale-clock-reading,slow-cpu,\
             corruption,disconnect,clock-jump,clock-drift,diverge,override,burst|preload,excused,\
             fault-budget,failure",

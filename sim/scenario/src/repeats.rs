@@ -16,6 +16,8 @@ use crate::value::Ranged;
 
 /// The key that lists replicas, and the word that stands for the current one.
 const EACH: &str = "each";
+/// The keys that no unrolled step has.
+pub(crate) const KEYS: [&str; 3] = ["repeat", EACH, "steps"];
 
 /// A condition under which a seed has an unrolled step.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -65,7 +67,7 @@ fn unroll_list<'i>(steps: &DeArray<'i>, keys: &mut usize) -> Result<Unrolled<'i>
 }
 
 fn unroll_step<'i>(mut step: Toml<'i>, keys: &mut usize) -> Result<Unrolled<'i>, Problem> {
-    let [repeat, each, group] = ["repeat", EACH, "steps"].map(|key| take(&mut step, key));
+    let [repeat, each, group] = KEYS.map(|key| take(&mut step, key));
     let Some(place) = [&repeat, &each, &group].into_iter().flatten().next() else {
         return Ok(vec![(step, Vec::new())]);
     };

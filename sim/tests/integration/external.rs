@@ -418,7 +418,7 @@ fn a_child_that_takes_stop_exits_or_misses_its_grace_period() {
         (":", "killed at the end of its grace period"),
     ] {
         let temp = declaring(r#""storage":"records","commands":["stop"],"#, step);
-        let scenario = "format = 1\ntitle = 't'\nwhy = 'w'\nheal.at = '1s'\nworkload.operations = 0\n\
+        let scenario = "format = 1\ntitle = 't'\nwhy = 'w'\nheal.at = '1s'\nworkload.operations = 1\n\
             step = [{ at = '100ms', stop = { replicas = 'r1', grace = '200ms' } }]";
         fs::write(temp.path().join("s.toml"), scenario).unwrap();
         let result = synod(&temp, "replay s.toml --seed 0 -v --only unexplained-halt");

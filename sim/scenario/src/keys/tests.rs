@@ -16,6 +16,7 @@ use crate::plan::ExpectedOutcome;
 use crate::plan::draw::draw;
 use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
+use crate::repeats;
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::test_names::names;
 use crate::{matrix, validate_keys};
@@ -54,7 +55,8 @@ pub fn all_tables() -> Vec<(KeyPath, &'static Table)> {
         for key in table.keys {
             let nested = match key.kind {
                 ValueKind::Distribution => Some(&DISTRIBUTION),
-                kind => kind.table(),
+                // The steps of a group have the keys of any step.
+                kind => kind.table().filter(|it| !it.keys.is_empty()),
             };
             let path = KeyPath([&path.0[..], &[(table, key)]].concat());
             tables.extend(nested.map(|nested| (path, nested)));
@@ -172,6 +174,7 @@ fn serde_structs_have_exactly_the_declared_keys() {
         assert_eq!(keys.len(), table.keys.len(), "{path:?} has a key twice");
         // The matrix is expanded before deserialization.
         keys.remove(matrix::KEY);
+        keys.retain(|key| !(parent == "step" && repeats::KEYS.contains(key)));
         // The loader drops a reproducer's command.
         keys.retain(|key| !crate::form::RECORDED_KEYS.contains(key));
         for kind in kinds::all() {
@@ -207,7 +210,11 @@ fn serde_structs_require_exactly_the_required_keys() {
 fn serde_structs_and_validation_accept_the_declared_values() {
     let names = names();
     for (path, table) in independent_tables() {
-        for key in table.keys {
+        for key in table
+            .keys
+            .iter()
+            .filter(|key| !repeats::KEYS.contains(&key.name))
+        {
             for sample in samples(key) {
                 let text = path.file(&with(table, key.name, &sample));
                 let file = DeValue::parse(&text).unwrap();

@@ -8,7 +8,7 @@ use crate::plan::draw::draw;
 use crate::test_names::names;
 
 fn text(script: &str) -> String {
-    format!("format = 1\ntitle = 't'\nwhy = 'w'\nheal.at = '9s'\n{script}")
+    format!("format = 1\ntitle = 't'\nwhy = 'w'\nheal.at = '9s'\nworkload.operations = 9\n{script}")
 }
 
 fn plan(script: &str, seed: u64) -> Plan {
