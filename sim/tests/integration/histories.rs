@@ -222,7 +222,7 @@ fn an_anomaly_is_reported_in_words_as_json_and_as_a_picture() {
         r#"[["r","y",[]],["append","<x>",1]]"#,
     ];
     let lines = ["invoke", "ok"].map(|kind| [0, 1].map(|it| event(it, kind, steps[it])).join("\n"));
-    std::fs::write(temp.path().join("h.jsonl"), lines.join("\n")).unwrap();
+    fs::write(temp.path().join("h.jsonl"), lines.join("\n")).unwrap();
     let check = |options: &str| {
         run(
             temp.path(),
@@ -239,7 +239,7 @@ fn an_anomaly_is_reported_in_words_as_json_and_as_a_picture() {
     ] {
         assert!(skew.stdout.contains(part), "{}", skew.stdout);
     }
-    let picture = std::fs::read_to_string(temp.path().join("p.html")).unwrap();
+    let picture = fs::read_to_string(temp.path().join("p.html")).unwrap();
     assert!(picture.contains("&lt;x&gt;") && !picture.contains("<x>"));
     let json = check("list-append --isolation serializable --format json").stdout;
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();

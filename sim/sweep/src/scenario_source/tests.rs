@@ -269,6 +269,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "liveness/hung-disk-hands-over",
         "liveness/hung-witness",
         "liveness/lagging-hub",
+        "liveness/leader-stops-cleanly",
         "liveness/long-link",
         "liveness/narrow-elections",
         "liveness/overload",
