@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use synod_port::files::FileName;
 
 use super::{FilePool, FileState, OldContent, PoolFile, is_free};
-use crate::budget::file_bytes;
+use crate::budget::{BLOCK_BYTES, file_bytes};
 use crate::log::snapshot_files;
 
 /// The use of a file.
@@ -54,6 +54,8 @@ pub(crate) struct Goals {
     pub window_bytes: u64,
     /// The files that must exist, free or in use.
     pub required: Vec<Goal>,
+    /// The lengths of the log's free files, longest first. These files are required as far as they exist.
+    pub kept: Vec<u64>,
     /// The files that should be free, the most urgent first. A required file that is free counts.
     pub wanted: Vec<Goal>,
     /// The most space that the node takes with files that are not required.
@@ -87,6 +89,26 @@ impl FilePool {
         unmet.sort_by_key(|it| Reverse(it.length));
         unmet.retain(|it| !take_fitting(&mut extents[it.class as usize], it.length));
         unmet
+    }
+
+    /// Returns the required files that must be free, longest first in each class.
+    ///
+    /// The log keeps its free files even if files in use meet its goals, because only a compaction into them releases
+    /// the files in use. A rise of the capacity must therefore not take them.
+    fn required_free(&self, goals: &Goals) -> Vec<Goal> {
+        let is_log = |it: &Goal| it.class == FileClass::Log;
+        let (log, mut others): (Vec<_>, Vec<_>) =
+            (self.unmet_by_used(&goals.required).into_iter()).partition(is_log);
+        let usable = self.free_files().map(|it| it.1);
+        let usable = usable.filter(|it| !it.is_discarded && it.goal.as_ref().is_none_or(is_log));
+        let mut lengths: Vec<_> = usable.map(|it| it.length).collect();
+        lengths.retain(|it| *it >= BLOCK_BYTES);
+        lengths.sort_unstable_by_key(|it| Reverse(*it));
+        let mut kept = (goals.kept.iter().zip(lengths)).map(|(goal, length)| length.min(*goal));
+        let mut raise = |it: Goal| it.length.max(kept.next().unwrap_or(0));
+        others.extend(log.into_iter().map(|it| FileClass::Log.goal(raise(it))));
+        others.extend(kept.map(|length| FileClass::Log.goal(length)));
+        others
     }
 
     /// See [`Goals::window_bytes`].
@@ -149,7 +171,7 @@ impl FilePool {
             self.list_log_lengths();
             return Vec::new();
         };
-        let mut required = self.unmet_by_used(&goals.required);
+        let mut required = self.required_free(goals);
         let used = self.used_files().map(|it| it.1.extent);
         let required_bytes: u64 = (used.chain(required.iter().map(|it| it.length)).chain([1]))
             .map(file_bytes)

@@ -70,7 +70,7 @@ fn repro(bug: Option<&str>) -> Repro {
     }
 }
 
-const SEED: u64 = 18;
+const SEED: u64 = 20;
 
 fn plan() -> Plan {
     let scenario =

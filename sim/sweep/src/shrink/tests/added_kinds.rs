@@ -13,6 +13,8 @@ use super::*;
 use crate::applicability::why_inapplicable;
 use crate::fault_reach::remove_fault_kind;
 
+const SEED: u64 = 11;
+
 const STALE_DISK: &str = "negative/stale-disk";
 const AT_A_FOLLOWER: &str = "reads/at-an-isolated-follower";
 const AT_A_LEARNER: &str = "membership/read-at-a-learner";
