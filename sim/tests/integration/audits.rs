@@ -22,7 +22,13 @@ use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 #[track_caller]
 fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) -> JobReport {
     let settings = &Settings {
-        scenarios: vec![scenario.to_owned()],
+        scenarios: vec![
+            settings
+                .scenarios
+                .first()
+                .map_or(scenario, |it| it)
+                .to_owned(),
+        ],
         ..settings.clone()
     };
     let mut source = scenario_source::open(settings).expect("the scenario library loads");
@@ -131,12 +137,13 @@ fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
 #[test]
 fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
     let settings = Settings {
+        scenarios: vec!["tests/integration/audits/campaigns.toml".to_owned()],
         bug: Some("promise-omits-votes-in-flight".to_owned()),
         checks: Some(CheckScope::Client),
         only: CheckFilter::only(["fencing-audit"]),
         ..Settings::default()
     };
-    let report = first_failure("storage/full-disk", 1200, "fencing-audit", &settings);
+    let report = first_failure("audits/campaigns", 4, "fencing-audit", &settings);
     fork(&report, " outlived the previous leader");
 }
 
