@@ -167,7 +167,13 @@ fn replicas_of(each: Option<&Toml<'_>>) -> Result<Vec<(Option<Node>, Option<Turn
             let all = (0..REPLICAS_MAX).map(Node);
             Ok(all.map(|it| (Some(it), Some(Turn::Replica(it)))).collect())
         }
-        ReplicaSelection::Nodes(nodes) if !nodes.is_empty() => {
+        ReplicaSelection::Nodes(mut nodes) if !nodes.is_empty() => {
+            // A selection is sorted, but the turns follow the written order.
+            let written = each.get_ref().as_array().map_or(&[][..], |it| &it[..]);
+            nodes.sort_by_cached_key(|node| {
+                let name = node.to_string();
+                (written.iter()).position(|it| it.get_ref().as_str() == Some(&name))
+            });
             Ok(nodes.into_iter().map(|it| (Some(it), None)).collect())
         }
         _ => {
