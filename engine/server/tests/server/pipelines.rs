@@ -98,12 +98,21 @@ fn clients_that_do_not_read_large_replies_take_bounded_memory() {
             reader.read_line(&mut first).unwrap();
             let rest = std::io::copy(&mut reader, &mut std::io::sink()).unwrap();
             // On a slow machine, the wait for room can time out.
-            assert!(rest > 8_000_000 || first.starts_with("-TRYAGAIN"), "{first}");
+            assert!(
+                rest > 8_000_000 || first.starts_with("-TRYAGAIN"),
+                "{first}"
+            );
             rest > 8_000_000
         })
     });
     let readers = readers.collect::<Vec<_>>().into_iter();
-    assert!(readers.map(|it| it.join().unwrap()).filter(|it| *it).count() > 0);
+    assert!(
+        readers
+            .map(|it| it.join().unwrap())
+            .filter(|it| *it)
+            .count()
+            > 0
+    );
     let status = std::fs::read_to_string(format!("/proc/{}/status", server.report["pid"])).unwrap();
     let mut words = status.split_whitespace().skip_while(|it| *it != "VmHWM:");
     let peak_kib: u64 = words.nth(1).unwrap().parse().unwrap();
