@@ -63,8 +63,8 @@ fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
         messages: 324,
         bytes: 279_021,
-        syncs: 23,
-        allocations: 6_203,
+        syncs: 24,
+        allocations: 6_248,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }

@@ -21,7 +21,7 @@ use crate::time::Mono;
 
 /// The prefix of a free file.
 pub(crate) const PREFIX: &str = "reserve-";
-/// A file whose length is unknown after this many attempts counts as empty.
+/// A file whose length is unknown after this many attempts counts as empty, once the boot needs the pool.
 /// Fixed: recovery gives up on a read after as many.
 const LENGTH_ATTEMPTS: u32 = 12;
 
@@ -347,9 +347,13 @@ impl FilePool {
             is_discarded: self.has_late_writes,
             ..PoolFile::default()
         };
+        // A boot that cannot read either has no use for the pool yet, and the length must count once the disk works.
+        let is_needed =
+            self.goals.is_some() || !self.orders.is_empty() || !self.early_removals.is_empty();
+        let is_hopeless = |it: &(FileName, u32)| it.0 == file && it.1 >= LENGTH_ATTEMPTS;
         match *result {
             Ok(DiskOk::Length(length)) => (found.length, found.extent) = (length, length),
-            Err(DiskError::Io) if !self.unmeasured.contains(&(file, LENGTH_ATTEMPTS)) => {
+            Err(DiskError::Io) if !(is_needed && self.unmeasured.iter().any(is_hopeless)) => {
                 return self.resizing.back_off(now);
             }
             _ => found.is_discarded = true,

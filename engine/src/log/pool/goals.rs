@@ -54,10 +54,10 @@ pub(crate) struct Goals {
     pub window_bytes: u64,
     /// The files that must exist, free or in use.
     pub required: Vec<Goal>,
-    /// The lengths of the log's free files, longest first. These files are required as far as they exist.
-    pub kept: Vec<u64>,
     /// The files that should be free, the most urgent first. A required file that is free counts.
     pub wanted: Vec<Goal>,
+    /// The number of leading `wanted` files that are the log's. They are required as far as they exist.
+    pub kept: usize,
     /// The most space that the node takes with files that are not required.
     pub share_bytes: u64,
     /// The space beyond which the node compacts its files.
@@ -91,24 +91,25 @@ impl FilePool {
         unmet
     }
 
-    /// Returns the required files that must be free, longest first in each class.
+    /// Returns the required files that must be free.
     ///
     /// The log keeps its free files even if files in use meet its goals, because only a compaction into them releases
     /// the files in use. A rise of the capacity must therefore not take them.
     fn required_free(&self, goals: &Goals) -> Vec<Goal> {
         let is_log = |it: &Goal| it.class == FileClass::Log;
-        let (log, mut others): (Vec<_>, Vec<_>) =
-            (self.unmet_by_used(&goals.required).into_iter()).partition(is_log);
         let usable = self.free_files().map(|it| it.1);
         let usable = usable.filter(|it| !it.is_discarded && it.goal.as_ref().is_none_or(is_log));
-        let mut lengths: Vec<_> = usable.map(|it| it.length).collect();
-        lengths.retain(|it| *it >= BLOCK_BYTES);
+        let mut lengths = Vec::with_capacity(self.files.len());
+        lengths.extend(usable.map(|it| it.length).filter(|it| *it >= BLOCK_BYTES));
         lengths.sort_unstable_by_key(|it| Reverse(*it));
-        let mut kept = (goals.kept.iter().zip(lengths)).map(|(goal, length)| length.min(*goal));
-        let mut raise = |it: Goal| it.length.max(kept.next().unwrap_or(0));
-        others.extend(log.into_iter().map(|it| FileClass::Log.goal(raise(it))));
-        others.extend(kept.map(|length| FileClass::Log.goal(length)));
-        others
+        let kept = goals.wanted[..goals.kept].iter().copied().filter(is_log);
+        let mut kept = kept.zip(lengths).map(|(goal, it)| it.min(goal.length));
+        let mut required = self.unmet_by_used(&goals.required);
+        for goal in required.iter_mut().filter(|it| is_log(it)) {
+            goal.length = goal.length.max(kept.next().unwrap_or(0));
+        }
+        required.extend(kept.map(|length| FileClass::Log.goal(length)));
+        required
     }
 
     /// See [`Goals::window_bytes`].

@@ -197,8 +197,7 @@ impl OpenStore {
         }
 
         let (mut required, mut wanted) = self.files_for(goal);
-        let of_log = wanted.iter().filter(|it| it.class == FileClass::Log);
-        let kept = of_log.map(|it| it.length).collect();
+        let kept = wanted.len();
         let (share_bytes, needed) = (
             self.space.share_bytes,
             budget_for(goal.room()) + needs.fixed_bytes,
@@ -214,8 +213,8 @@ impl OpenStore {
         disk.set_goals(Goals {
             window_bytes: goal.window_bytes,
             required,
-            kept,
             wanted,
+            kept,
             share_bytes,
             limit_bytes: share_bytes.max(needed).min(budget.unwrap_or(u64::MAX)),
         });
