@@ -29,7 +29,8 @@ impl Excuses<'_> {
         lost_data.or_else(|| self.stale_space_report(healed))
     }
 
-    /// Names an absent voter whose disk a fault had reduced, if a healed replica keeps the state within that disk.
+    /// Names an absent voter that limits the state, if a fault had reduced a disk. Without a report of that voter, a
+    /// leader knows only the smallest disk.
     fn stale_space_report(&self, healed: &[Node]) -> Option<String> {
         let machines = self.budget.machines;
         let processes = healed
@@ -37,7 +38,8 @@ impl Excuses<'_> {
             .filter_map(|it| machines[*it].process.as_ref());
         let mut limiting = processes.filter_map(|it| it.space_limited_by());
         let is_absent = |node: &Node| !healed.contains(node) || !self.budget.must_converge(*node);
-        let voter = limiting.find(|it| is_absent(it) && machines[*it].disk.was_reduced)?;
+        let was_reduced = (self.budget.config.replicas()).any(|it| machines[it].disk.was_reduced);
+        let voter = limiting.find(|it| was_reduced && is_absent(it))?;
         Some(format!(
             "{voter} cannot report that its disk has space again"
         ))
