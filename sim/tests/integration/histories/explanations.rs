@@ -74,7 +74,9 @@ fn long_operation_shows_its_middle() {
 
 #[test]
 fn unknown_verdict_names_no_missing_key_and_no_deciding_algorithm() {
+    // Each value is written twice, so the read does not name its writer, and only a search can decide.
     let rows = (0..3_000).map(|key| format!("ok txn [[:w,{key},1],[:w,{},1]]", key + 1));
+    let rows = rows.chain(["ok txn [[:r,1,nil]] [[:r,1,1]]".to_owned()]);
     let rows = Vec::from_iter(rows);
     let history = log_of(&Vec::from_iter(rows.iter().map(String::as_str)));
     let output = check(history, "multi-register --memory 1");

@@ -278,14 +278,14 @@ fn named_processes_are_clients() {
 }
 
 #[test]
-fn list_append_histories_are_referred_to_elle() {
+fn list_append_histories_are_referred_to_their_model() {
     let rows = [
         "0 invoke txn [[\"r\",1,nil]]",
         "1 invoke txn [[\"append\",1,2]]",
     ];
     for text in in_each_format(&rows) {
         for model in ["register", "kv", "multi-register"] {
-            check(&text, model).assert(2, &["transactional", "elle-cli"]);
+            check(&text, model).assert(2, &["`--model list-append`"]);
         }
     }
 }

@@ -10,6 +10,7 @@ use toml::Value;
 
 use super::{FILE, SWEEP, write_server};
 use crate::run_binary::{folder, run};
+use crate::transactions::{HTTP, SQL};
 
 const LINES: &str = include_str!("lines.toml");
 
@@ -148,7 +149,7 @@ fn the_working_files_have_every_key_of_the_schema() {
         missing.extend(keys.map(|(key, _)| (table.clone(), key.clone())));
     }
     assert!(missing.len() > 100);
-    for file in [FILE, LINES] {
+    for file in [FILE, LINES, SQL, HTTP] {
         remove_keys(&toml::from_str(file).unwrap(), &root, &root, &mut missing);
     }
     assert_eq!(missing, BTreeSet::new());
