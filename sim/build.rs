@@ -115,9 +115,17 @@ fn embed_servers(subjects: &Path) {
                 .unwrap_or(&file)
                 .to_string_lossy()
                 .replace('\\', "/");
-            if ["/server.toml", "/known.toml", ".py", ".sh", ".txt"]
-                .iter()
-                .any(|end| name.ends_with(end))
+            if [
+                "/server.toml",
+                "/known.toml",
+                ".cnf",
+                ".py",
+                ".sh",
+                ".sql",
+                ".txt",
+            ]
+            .iter()
+            .any(|end| name.ends_with(end))
             {
                 println!("cargo:rerun-if-changed={}", file.display());
                 files.push((name, file));

@@ -22,6 +22,8 @@ use crate::verdict::Status;
 /// if these runs are a quarter of the sweep.
 const SUITE_RUNS_MIN: u64 = 30;
 
+const ISOLATION: &str = "isolation";
+
 /// The thing that a request asks for, and so the meaning of its effects.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -123,6 +125,14 @@ pub(crate) fn account(
     }
     if is_complete {
         require_one_check(summary, &asked.needed_checks, &mut requests);
+        // Transactions that never overlap satisfy every level.
+        if summary
+            .checks
+            .get(ISOLATION)
+            .is_some_and(|it| it.decided > 0)
+        {
+            require_one_check(summary, &[ISOLATION.to_owned()], &mut requests);
+        }
     }
     let vacuous = requests
         .iter()

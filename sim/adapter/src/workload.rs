@@ -19,6 +19,7 @@ mod payloads;
 mod simulated_machine;
 mod source;
 mod storage;
+pub mod transactions;
 mod versions;
 
 use std::fmt::{self, Debug, Formatter};
@@ -93,6 +94,12 @@ pub trait DynWorkload: Sync + RefUnwindSafe {
 
     /// Returns the sequential model, if the workload has one.
     fn model(&self) -> Option<ModelChecker> {
+        None
+    }
+
+    /// Returns the isolation level, if the operations are [transactions].
+    #[doc(hidden)]
+    fn transactions(&self) -> Option<transactions::TransactionWorkload> {
         None
     }
 }

@@ -6,6 +6,7 @@
 //! | `forwarding` | [`forwarding`] | The same engine behind its client library, with the black-box checks. |
 //! | `abd` | [`abd`] | A correct register without a log or a leader. It shows that the harness does not assume Paxos, and is a compact example of an adapter. |
 //! | `primary_copy` | [`primary_copy`] | A deliberately unsafe primary-backup store. It shows that the black-box checks catch a broken engine. |
+//! | `list-append` | [`list_append`] | A multi-version store of lists on the Paxos engine, which runs transactions. |
 //!
 //! Linking this crate adds them to the [catalog](synod_adapter::catalog).
 //!
@@ -18,13 +19,17 @@
 
 pub mod abd;
 pub mod forwarding;
+pub mod list_append;
 mod no_space;
 pub mod paxos;
 pub mod primary_copy;
 pub mod workload;
 
+static LIST_APPEND: workload::Simulated<list_append::ListAppend> =
+    workload::Simulated::new(list_append::ListAppend::STRICT_SERIALIZABLE);
+
 inventory::submit! {
-    synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd, &forwarding::Forwarding])
+    synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd, &forwarding::Forwarding, &LIST_APPEND])
 }
 
 #[cfg(test)]

@@ -54,6 +54,7 @@ mod erased;
 mod simulated;
 
 use synod_adapter::workload::display_bytes;
+pub use synod_adapter::workload::transactions::{ABORTED, Level, Statement, Transaction};
 pub use synod_adapter::workload::{
     ModelChecker, Operation, OperationKind, OperationSource, Storage,
 };
@@ -65,6 +66,7 @@ pub use synod_engine::streaming::StreamingStateMachine;
 
 pub use self::erased::{Persistence, PreviousRelease};
 pub use self::simulated::Simulated;
+pub use crate::list_append::{IsolationBug, ListAppend};
 
 /// A state machine, and the operations that simulated clients send to it.
 ///
@@ -112,17 +114,27 @@ pub trait Workload: Sync + 'static {
         display_bytes(result)
     }
 
-    /// Converts the `value` of a script's `invoke` step to an operation. By default, its bytes.
+    /// Converts the `value` of a script's `invoke` step to an operation. By default, its bytes, or its transaction.
     ///
     /// # Errors
     /// Returns the reason why `text` is no operation of this kind.
-    fn parse(&self, _kind: OperationKind, text: &str) -> Result<Vec<u8>, String> {
-        Ok(text.into())
+    fn parse(&self, kind: OperationKind, text: &str) -> Result<Vec<u8>, String> {
+        match self.isolation() {
+            Some(_) => Transaction::parse(kind, text).map(|it| it.encode()),
+            None => Ok(text.into()),
+        }
     }
 
     /// Returns an independent sequential model, against which the `linearizability` check tests the
     /// client history. Without one, the machine is compared only with itself.
     fn model(&self) -> Option<ModelChecker> {
+        None
+    }
+
+    /// Returns the level that the machine promises, if its operations are [transactions](Transaction). Clients then
+    /// draw them by the scenario's settings, audits read every written key, and the `isolation` check replaces
+    /// `linearizability`. A result is [`ABORTED`], or a JSON array with the list of each read.
+    fn isolation(&self) -> Option<Level> {
         None
     }
 

@@ -67,6 +67,7 @@ enum Detail {
     Text(DetailField, String),
     MissingWrite(MissingWrite),
     Cause(FailureCause),
+    Lines(Vec<FailureReason>),
 }
 
 /// Selects the current identity of a symptom, or the one that stored fingerprints have hashed.
@@ -107,6 +108,11 @@ impl FailureReason {
     pub fn with_detail(self, field: DetailField, value: &str) -> Self {
         let detail = Detail::Text(field, value.to_owned());
         Self(Box::new(Content::Detailed(self, detail)))
+    }
+
+    /// Adds `lines` of evidence to the message. The fingerprint stays.
+    pub(crate) fn with_lines(self, lines: Vec<Self>) -> Self {
+        Self(Box::new(Content::Detailed(self, Detail::Lines(lines))))
     }
 
     /// Makes `cause` give the fingerprint of any failure that has this reason.
@@ -189,6 +195,7 @@ impl FailureReason {
                     Detail::Text(field, value) => *field(details) = Some(value.clone()),
                     Detail::MissingWrite(write) => details.missing_write = Some(write.clone()),
                     Detail::Cause(cause) => details.cause = Some(cause.clone()),
+                    Detail::Lines(lines) => lines.iter().for_each(|it| it.add_to(involved)),
                 }
             }
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
@@ -246,6 +253,9 @@ impl fmt::Display for FailureReason {
             }
             Content::Text(text) | Content::Reworded(text, _) => text.clone(),
             Content::List(reasons, separator) => join(reasons, separator, &Self::to_string),
+            Content::Detailed(reason, Detail::Lines(lines)) => {
+                format!("{reason}\n{}", join(lines, "\n", &Self::to_string))
+            }
             Content::Detailed(reason, ..) => reason.to_string(),
         })
     }

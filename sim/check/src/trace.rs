@@ -20,6 +20,7 @@ pub mod observer;
 pub mod packed_log;
 pub mod pretty;
 pub mod replica_summary;
+pub mod schedule;
 pub(crate) mod shown_ballot;
 pub mod spacetime;
 pub mod tags;

@@ -50,6 +50,9 @@ use lines::{Entry, final_states};
 pub(crate) use scenario::scenario_of;
 use suspects::Mentions;
 
+pub(crate) const SCHEDULE_HEADING: &str =
+    "To repeat it on an empty table, run each line in the session that it names";
+
 /// The number of events before the failure that a suggested command shows in full.
 const RECENT_EVENTS: u64 = 200;
 
@@ -113,6 +116,7 @@ fn summary_parts(
     let scenario = scenario.or_else(|| scenario::in_library(&record.scenario));
     out.extend(scenario.as_ref().map(scenario::describe));
     let head = std::mem::take(&mut out);
+    out.push_str(&section(SCHEDULE_HEADING, &trace.schedule));
     out.push_str(&section(
         &format!("Events that led to the failure{}", suspects.caption()),
         rows::render(log, &causes, suspects.replica.as_deref()),

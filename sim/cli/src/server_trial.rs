@@ -327,6 +327,7 @@ fn checks(subject: &dyn Subject, only: &CheckFilter) -> Vec<&'static str> {
     let mut names = Vec::from_iter(
         [
             "linearizability",
+            "isolation",
             PROGRESS,
             "stream",
             "queue",

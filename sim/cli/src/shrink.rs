@@ -16,6 +16,7 @@ use synod_sweep::shrink::search::{Shrunk, is_shrunk_from, shrink};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::failure_summary::scenario_of;
+use crate::failure_summary::{SCHEDULE_HEADING, section};
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, CommandError, own_command, print, print_stderr, reproducer_arguments};
@@ -196,11 +197,12 @@ fn size_of_plan(plan: &Plan) -> String {
 
 fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
     format!(
-        "{}\n{}: {}\nShrunk from {} to {}.\nThe file has {} for faults, steps and \
+        "{}\n{}: {}\n{}Shrunk from {} to {}.\nThe file has {} for faults, steps and \
          overrides, {} including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
         shrunk.file,
         CHECKS.shown(shrunk.record.check.as_deref().unwrap_or_default()),
         shrunk.record.message(),
+        section(SCHEDULE_HEADING, &shrunk.schedule),
         size_of_plan(from),
         size_of_plan(&shrunk.plan),
         count(shrunk.decisions as u64, "line"),
@@ -222,6 +224,7 @@ fn value(from: &Plan, shrunk: &Shrunk, seconds: f64, out: &Path) -> serde_json::
         "class": shrunk.record.verdict.name(),
         "check": shrunk.record.check,
         "message": shrunk.record.message,
+        "schedule": shrunk.schedule,
         "digest": shrunk.record.digest,
         "repro": out.to_string_lossy(),
         "faults_before": entry_count(from),

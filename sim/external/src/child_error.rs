@@ -85,6 +85,8 @@ pub(crate) enum ProtocolError {
     UnknownRequest,
     #[error("its `type` does not fit the request that it answers")]
     WrongReplyType,
+    #[error(r#"its `txn` is not a list of steps such as ["r", 1, [2, 3]] and ["append", 1, 4]"#)]
+    InvalidTransaction,
     #[error("after `timer`, `deadline` must be null or later than `now`")]
     PastDeadline,
     #[error("the handshake sets `storage` to `none`")]

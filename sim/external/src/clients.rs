@@ -13,6 +13,7 @@ use serde_json::Value;
 use synod_adapter::internal::feed::{Feed, Feeds};
 use synod_adapter::kit::client_codec::{PlainCodec, encode_reply};
 use synod_adapter::workload::OpaqueCall;
+use synod_adapter::workload::transactions::{Transaction, result_of_steps};
 use synod_adapter::{
     Action, Bytes, Call, ClientCodec, ClientReply, Node, Refusal, Return, Session,
 };
@@ -119,7 +120,7 @@ const fn operation_of(action: &Action) -> Operation {
 pub(crate) struct Request<'a> {
     #[serde(flatten)]
     operation: RequestOperation<'a>,
-    /// Absent from `produce`, `enqueue`, `apply` and `query`.
+    /// Absent from `produce`, `enqueue`, `apply`, `query` and `txn`.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<Cow<'a, str>>,
     /// Increases with each request of the client, and stays the same in a retry.
@@ -166,12 +167,25 @@ enum RequestOperation<'a> {
     Query {
         operation: Value,
     },
+    /// A transaction.
+    Txn {
+        /// Its steps, each of the form `["r", key, null]` or `["append", key, value]`.
+        txn: Value,
+        /// The microseconds that a client should wait before each step, and before the commit.
+        pauses: Vec<u64>,
+    },
 }
 
 impl<'a> Request<'a> {
     pub fn new(sequence: u64, answered_below: u64, call: &'a Call, feeds: Feeds) -> Self {
         let text = |bytes: &'a [u8]| String::from_utf8_lossy(bytes);
         let own = OpaqueCall::of(call).map(|own| {
+            if let Some(transaction) = Transaction::decode(own.operation().bytes) {
+                return RequestOperation::Txn {
+                    txn: transaction.to_json(None),
+                    pauses: (transaction.statements.iter().map(|it| it.0.0 / 1000)).collect(),
+                };
+            }
             let operation = workload::decode(own.operation().bytes);
             match own {
                 OpaqueCall::Write(id, _) => RequestOperation::Apply { id, operation },
@@ -220,6 +234,9 @@ pub(crate) struct Reply {
     /// In `apply_ok` and `query_ok`, the result.
     #[serde(default)]
     result: Value,
+    /// In `txn_ok`, the steps, with the list of each read.
+    #[serde(default)]
+    txn: Value,
     /// In `error`, one of Maelstrom's codes. By default 0, which its Go library omits.
     code: Option<u32>,
     /// In error 11, optionally the replica to try next. Any other value is ignored.
@@ -240,6 +257,7 @@ enum ReplyKind {
     EnqueueOk,
     ApplyOk,
     QueryOk,
+    TxnOk,
     Error,
 }
 
@@ -273,6 +291,10 @@ impl Reply {
             | (ReplyKind::DeleteOk, Operation::Delete) => done(Return::Done),
             (ReplyKind::ApplyOk, Operation::Write) | (ReplyKind::QueryOk, Operation::Read) => {
                 done(Return::Value(Some(workload::encode(self.result).into())))
+            }
+            (ReplyKind::TxnOk, Operation::Write | Operation::Read) => {
+                let result = result_of_steps(&self.txn).ok_or(ProtocolError::InvalidTransaction)?;
+                done(Return::Value(Some(result.into())))
             }
             (ReplyKind::Error, _) => match (self.code.unwrap_or(TIMEOUT), operation) {
                 (TEMPORARILY_UNAVAILABLE, _) => {

@@ -8,11 +8,13 @@ use synod_adapter::assumptions::majorities;
 use synod_adapter::internal::{Platform, Runner};
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::workload::DynWorkload;
+use synod_adapter::workload::transactions::TransactionWorkload;
 use synod_adapter::{
     BugInfo, Capabilities, ClientCodec, Clocks, Disks, FileName, Links, LogEventKind, Node,
     Process, ProtocolFamily, Reader, Setup, Span, Subject, SubjectOption, catalog,
 };
 
+use crate::client_lines::IsolationLevel;
 use crate::clients::Codec;
 use crate::handshake::{self, CommandName, Handshake, Storage, Suite};
 use crate::peer_messages::{PeerFrames, Role, ballot_as};
@@ -39,7 +41,7 @@ pub(crate) struct Declared {
     pub pool: &'static Pool,
     /// The command without the values of its variables, for messages, reports and reproducers.
     shown_command: String,
-    workload: Option<ChildWorkload>,
+    workload: Option<Box<dyn DynWorkload>>,
     pub frames: PeerFrames,
     pub events: Vec<LogEventKind>,
     pub leads_is_event: bool,
@@ -78,8 +80,13 @@ impl Engine {
             handshake,
             pool,
             shown_command: without_values(command),
-            workload: (handshake.workload.as_ref())
-                .map(|declaration| ChildWorkload { declaration, pool }),
+            workload: match (&handshake.workload, handshake.isolation) {
+                (Some(declaration), _) => Some(Box::new(ChildWorkload { declaration, pool })),
+                (None, Some(IsolationLevel(level))) => {
+                    Some(Box::new(TransactionWorkload { level, sql: None }))
+                }
+                (None, None) => None,
+            },
             frames: PeerFrames(names(&handshake.kinds)),
             events: handshake.event_kinds(),
             leads_is_event: handshake.leads_is_event(),
@@ -200,7 +207,7 @@ impl Subject for Engine {
     }
 
     fn workload(&self) -> Option<&dyn DynWorkload> {
-        Some(self.0.workload.as_ref()?)
+        self.0.workload.as_deref()
     }
 
     fn declared_platform(&self) -> Platform {

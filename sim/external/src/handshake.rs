@@ -8,6 +8,7 @@ use synod_adapter::internal::feed::Feeds;
 use synod_adapter::{LogEventKind, ProtocolFamily};
 
 use crate::child_error::ProtocolError;
+use crate::client_lines::IsolationLevel;
 use crate::events::EventName;
 use crate::protocol::{Base64, Name, VERSION};
 use crate::workload::WorkloadDeclaration;
@@ -43,6 +44,8 @@ pub(crate) struct Handshake {
     pub operations: Option<Vec<Operation>>,
     /// The engine's own operations, which clients send in place of `operations`.
     pub workload: Option<WorkloadDeclaration>,
+    /// The isolation level of the engine's transactions, which clients send in place of `operations`.
+    pub isolation: Option<IsolationLevel>,
     /// Whether a `cas` with a null `from` must create a missing key. Otherwise it may fail with
     /// error 20, as in Maelstrom's `lin-kv` workload.
     #[serde(default)]
@@ -228,6 +231,10 @@ impl Handshake {
             (
                 self.workload.is_none() || self.operations.is_none(),
                 "an engine has either `operations` or a `workload`",
+            ),
+            (
+                self.isolation.is_none() || self.operations.is_none() && self.workload.is_none(),
+                "an engine with `isolation` has neither `operations` nor a `workload`",
             ),
             (
                 (self.workload.as_ref()).is_none_or(|it| !it.audit_reads.is_empty()),

@@ -1,7 +1,7 @@
 //! Performs the operations of simulated clients on a replica's machine.
 //!
 //! The simulator carries each request and reply between a client and the machine. There it goes over a
-//! local [connection](connections), or as a [line](lines) to a program.
+//! local [connection](connections), as [SQL](sql), or as a [line](lines) to a program.
 
 mod brackets;
 mod connections;
@@ -21,6 +21,7 @@ mod reply;
 mod request;
 mod resp;
 pub mod rule_counts;
+mod sql;
 #[cfg(test)]
 mod tests;
 

@@ -181,6 +181,7 @@ impl Machine {
             .append(&mut self.commands.observations);
         let deadlines = [
             self.deadline,
+            self.clients.deadline(),
             self.commands.deadline(),
             self.startup.as_ref().and_then(Startup::deadline),
         ];

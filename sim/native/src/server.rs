@@ -16,6 +16,7 @@ use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::server::TrialReport;
 use synod_adapter::workload::DynWorkload;
+use synod_adapter::workload::transactions::TransactionWorkload;
 use synod_adapter::{
     Capabilities, ClientCodec, Disks, FileName, Links, Node, Process, Reader, Setup, Subject,
     SubjectOption, catalog,
@@ -35,7 +36,7 @@ use crate::kernel::fs::mount;
 use crate::recorder::{self, Recorder};
 use crate::replica::Replica;
 use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
-use crate::server_file::{self, KeyPaths, ServerFile, WireProtocol};
+use crate::server_file::{self, KeyPaths, ServerFile, TransactionRules, WireProtocol};
 use crate::server_inputs::ServerInputs;
 use crate::server_log::{self, Role};
 use crate::status::{self, Watch};
@@ -88,6 +89,7 @@ pub(crate) struct Definition {
     warnings: Vec<String>,
     /// The program in `client.model`.
     model: Option<Engine>,
+    transactions: Option<TransactionWorkload>,
     /// A program of the old version that is not installed.
     missing_old_program: Option<String>,
     harmless_gaps: OnceLock<HarmlessGaps>,
@@ -275,6 +277,7 @@ impl Server {
                 .collect(),
             ),
             model: model.transpose()?,
+            transactions: file.client.txn.as_ref().map(TransactionRules::workload),
             missing_old_program,
             harmless_gaps: OnceLock::new(),
             recorder: Recorder::default(),
@@ -542,7 +545,7 @@ impl Subject for Server {
         it.reconfigures = self.0.file.operator.add.is_some();
         it.transfers_leadership = self.0.file.operator.transfer.is_some();
         it.snapshots_when_asked = self.0.file.operator.snapshot.is_some();
-        it.runs_workloads = self.0.model.is_some();
+        it.runs_workloads = self.workload().is_some();
         it.stops_when_asked = true;
         it.deduplicates = false;
         it.is_slow = true;
@@ -571,7 +574,10 @@ impl Subject for Server {
     }
 
     fn workload(&self) -> Option<&dyn DynWorkload> {
-        self.0.model.as_ref()?.workload()
+        match &self.0.transactions {
+            Some(transactions) => Some(transactions),
+            None => self.0.model.as_ref()?.workload(),
+        }
     }
 
     fn links(&self) -> Links {

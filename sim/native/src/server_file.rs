@@ -10,6 +10,7 @@ mod shell_script;
 #[cfg(test)]
 mod tests;
 mod texts;
+mod transactions;
 mod validate;
 pub mod words;
 
@@ -33,6 +34,7 @@ pub(crate) use self::named_files::{absolute_paths_in, filled_texts, named_files}
 use self::needs::Need;
 use self::operator::OperatorCommands;
 pub(crate) use self::texts::TextError;
+pub(crate) use self::transactions::TransactionRules;
 pub(crate) use self::validate::{parse, warnings};
 
 /// A value with its place in the file.
@@ -368,7 +370,7 @@ pub(crate) struct LeaderPatterns {
 pub(crate) struct ClientRules {
     /// The protocol.
     pub protocol: Placed<WireProtocol>,
-    /// The TCP port on which each replica serves clients. RESP and HTTP need it.
+    /// The TCP port on which each replica serves clients. RESP, HTTP and SQL need it.
     pub port: Option<Placed<u16>>,
     /// With `lines`, the client program, which runs on each replica's machine. Without it, the server itself
     /// gets the lines.
@@ -414,6 +416,8 @@ pub(crate) struct ClientRules {
     pub create: Option<OperationRules>,
     /// Removes `{key}`, which need not exist.
     pub delete: Option<OperationRules>,
+    /// Transactions, which clients send in place of all other operations. SQL needs this table.
+    pub txn: Option<TransactionRules>,
     /// With `resp` and `http`, a lock that expires.
     pub lock: Option<LockRules>,
     /// With `http`, reads the changes of the keys from `{prefix}` up to `{prefix-end}`, starting at `{position}`.
@@ -500,6 +504,8 @@ impl ClientRules {
 
     pub fn has(&self, name: OperationName) -> bool {
         match (&self.operations, name) {
+            // A transaction travels as one of these.
+            _ if self.txn.is_some() => matches!(name, OperationName::Get | OperationName::Put),
             (Some(names), _) => names.contains(&name),
             _ if self.protocol.uses_lines() => matches!(
                 name,
@@ -583,11 +589,19 @@ pub(crate) enum WireProtocol {
     Http,
     /// The client messages of the step protocol, as JSON lines on standard input and output.
     Lines,
-    /// The server is a node for Maelstrom's `lin-kv` workload.
+    /// The server is a node for Maelstrom's `lin-kv` workload, or with `txn` for its `txn-list-append` workload.
     Maelstrom,
+    /// The wire protocol of PostgreSQL.
+    Postgres,
+    /// The wire protocol of MySQL and MariaDB.
+    Mysql,
 }
 
 impl WireProtocol {
+    pub const fn is_sql(self) -> bool {
+        matches!(self, Self::Postgres | Self::Mysql)
+    }
+
     pub const fn uses_lines(self) -> bool {
         matches!(self, Self::Lines | Self::Maelstrom)
     }

@@ -73,6 +73,12 @@ fn missing_feature(subject: &dyn Subject, check: &str) -> Option<&'static str> {
     let (applies, reason) = match check {
         "stream" => (feeds.any(|it| it != Feed::Queue), "needs a watch or a log"),
         "queue" => (feeds.any(|it| it == Feed::Queue), "needs a queue"),
+        "isolation" => (
+            subject
+                .workload()
+                .is_some_and(|it| it.transactions().is_some()),
+            "needs transactions",
+        ),
         MUTUAL_EXCLUSION => (platform.has_locks, "needs a lock"),
         "disk-budget" => (
             platform.disk_budget.is_some(),

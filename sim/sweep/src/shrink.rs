@@ -5,7 +5,7 @@
 //! - `repro_file` writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
 //! - [`edits`] derives smaller plans, and `amounts` derives rounder numbers.
-//! - `suspects` comes first, and keeps the faults to which the failure points. `large_cuts` removes whole kinds of fault and whole periods.
+//! - `schedule` comes first, and turns an anomaly of transactions into a script. `suspects` keeps the faults to which the failure points. `large_cuts` removes whole kinds of fault and whole periods.
 //! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
 //! - `decisions` replaces background faults by the few random decisions that matter.
 //! - `labels` marks each remaining line as needed or not.
@@ -22,6 +22,7 @@ mod large_cuts;
 mod merge_faults;
 pub(crate) mod repro_file;
 mod reseed;
+mod schedule;
 pub mod search;
 pub(crate) mod search_threads;
 mod suspects;

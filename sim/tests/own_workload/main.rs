@@ -9,6 +9,7 @@ mod engines;
 mod knobs;
 mod registers;
 mod server_store;
+mod transactions;
 mod upgrades;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

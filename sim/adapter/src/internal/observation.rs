@@ -55,6 +55,13 @@ pub enum Observation {
         /// The position.
         position: u64,
     },
+    /// A statement of a transaction was sent to the server.
+    Statement {
+        /// The client and the sequence number of the transaction.
+        request: (Client, u64),
+        /// 0 for the start of the transaction, and then the number of its statement.
+        index: usize,
+    },
     /// A request for a lock was answered. The outcome is `None` if no rule fits the reply.
     LockReply(Option<TaskOutcome>),
     /// The command with this key of the server file has ended. A failure has its output.

@@ -6,6 +6,7 @@ use std::panic::{RefUnwindSafe, catch_unwind};
 
 use synod_adapter::internal::Platform;
 use synod_adapter::membership::{Deployment, VersionedFeature};
+use synod_adapter::workload::transactions::TransactionWorkload;
 use synod_adapter::workload::{
     DynMachine, DynWorkload, ModelChecker, Operation, OperationKind, OperationSource, Storage,
 };
@@ -106,6 +107,11 @@ impl<W: Workload> DynWorkload for Simulated<W> {
 
     fn model(&self) -> Option<ModelChecker> {
         self.workload.model()
+    }
+
+    fn transactions(&self) -> Option<TransactionWorkload> {
+        let level = self.workload.isolation()?;
+        Some(TransactionWorkload { level, sql: None })
     }
 }
 

@@ -20,6 +20,8 @@ pub const EXPECTATION: &str = "expectation";
 pub const FENCING_AUDIT: &str = "fencing-audit";
 /// No replica leaves a file on its disk that it no longer uses.
 pub const FILE_LEAK: &str = "file-leak";
+/// The history of transactions satisfies the isolation level that the engine promises.
+pub const ISOLATION: &str = "isolation";
 /// After a power loss on all replicas, each minimal quorum alone can serve every acknowledged
 /// write. Sampled acknowledgements are tested in forks of the run.
 pub const LAST_QUORUM_AUDIT: &str = "last-quorum-audit";

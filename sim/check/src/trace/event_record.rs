@@ -24,6 +24,9 @@ pub struct TypedTrace {
     /// After a stall, the lines in which each replica shows the stacks of its threads.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub stacks: BTreeMap<String, Vec<String>>,
+    /// The SQL of a script's transactions, in the order in which the server got it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub schedule: Vec<String>,
 }
 
 impl TypedTrace {

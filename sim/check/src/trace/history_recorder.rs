@@ -9,18 +9,20 @@
 //! with the value's length in `omitted`.
 //!
 //! An operation of a user's workload has no `key`. Its `f` is `own-write` or `own-read`, and its `value`
-//! and `result` are the workload's descriptions.
+//! and `result` are the workload's descriptions. A transaction has the `f` `txn`, and its steps as Jepsen writes them.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use synod_adapter::workload::transactions::ABORTED;
 use synod_adapter::workload::{DynWorkload, OpaqueCall, Payloads};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::observer::Observer;
+use crate::workload::transaction_history::transaction_of;
 
 /// The size from which the latest lines become a chunk.
 const CHUNK_BYTES: usize = 1 << 16;
@@ -166,7 +168,17 @@ impl HistoryRecorder {
             "value": value,
             "time": stamp.number,
         });
-        if let (Some(workload), Some(call)) = (self.workload, OpaqueCall::of(call)) {
+        let transactions = self.workload.and_then(DynWorkload::transactions);
+        if let Some(transaction) = transactions.and_then(|_| transaction_of(call)) {
+            let result = result.map(bytes_of);
+            line = json!({
+                "process": process,
+                "type": if result.as_deref() == Some(ABORTED) { "fail" } else { kind },
+                "f": "txn",
+                "value": transaction.to_json(result.and_then(|it| transaction.lists_in(&it))),
+                "time": stamp.number,
+            });
+        } else if let (Some(workload), Some(call)) = (self.workload, OpaqueCall::of(call)) {
             let operation = call.operation();
             line = json!({
                 "process": process,

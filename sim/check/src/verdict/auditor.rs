@@ -24,7 +24,7 @@ use crate::verdict::linearizability::{
     BUDGET, budget_exceeded, not_linearizable, read_got_write_reply,
 };
 use crate::verdict::{RunFailure, TestOracle};
-use crate::workload::model_history::ModelHistory;
+use crate::workload::own_history::OwnHistory;
 
 /// Checks one fork of an audit. Clone it for each further fork.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ pub struct Auditor {
     reads: Vec<Read>,
     read_keys: BTreeSet<Text>,
     /// The history of a user's workload, if only its model can check the reads.
-    own_history: Option<ModelHistory>,
+    own_history: Option<OwnHistory>,
 }
 
 /// A completed read.
@@ -53,7 +53,7 @@ impl Auditor {
     pub(super) fn new(
         suite: Suite,
         before: FinalReadChecker,
-        own_history: Option<ModelHistory>,
+        own_history: Option<OwnHistory>,
     ) -> Self {
         Self {
             suite,
@@ -116,11 +116,6 @@ impl Observer for Auditor {
             Event::Returned {
                 process, outcome, ..
             } => self.returned(*process, outcome),
-            Event::Machine { event, .. } => {
-                if let Some(history) = &mut self.own_history {
-                    history.on_machine_event(stamp, event);
-                }
-            }
             _ => {}
         }
         self.own_history

@@ -18,7 +18,7 @@ crate::reasons! {
 pub const LINEARIZABILITY: &str = "linearizability";
 
 /// The search budget for one history. A history that exceeds it has an unknown verdict.
-pub(super) const BUDGET: Budget = Budget {
+pub(crate) const BUDGET: Budget = Budget {
     steps: 20_000_000,
     bytes: 192 << 20,
 };

@@ -12,7 +12,7 @@ use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::online::OnlineChecker;
 use synod_linearizability::history::recorded::LogPosition;
 
-use crate::checkers::filter::CheckFilter;
+use crate::checkers::filter::{CheckFilter, ISOLATION};
 use crate::checkers::scope::CheckScope;
 use crate::checkers::suite::Suite;
 use crate::reason::FailureReason;
@@ -24,7 +24,7 @@ use crate::verdict::deliveries::DeliveryCounter;
 use crate::verdict::linearizability::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
 use crate::verdict::visited_states::VisitedStates;
 use crate::verdict::{Phase, RunCoverage, RunFailure, TestOracle};
-use crate::workload::model_history::ModelHistory;
+use crate::workload::own_history::OwnHistory;
 
 /// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.
 #[derive(Clone)]
@@ -33,11 +33,11 @@ pub struct RunChecker {
     /// The history of the key-value store. It stays empty in a run with a user's workload.
     history: OnlineChecker,
     has_workload: bool,
-    /// The history of a user's workload, if that has a model.
-    own_history: Option<ModelHistory>,
-    /// Whether the linearizability check is enabled.
-    checks_linearizability: bool,
-    /// The number of operations that the linearizability check covered.
+    /// The history of a user's workload, if that has a model or an isolation level.
+    own_history: Option<OwnHistory>,
+    /// Whether the checks of a history are enabled: `linearizability` and `isolation`.
+    enabled: [bool; 2],
+    /// The number of operations that the check of the history covered.
     checked_operations: u64,
     cluster_state: AbstractClusterState,
     deliveries: DeliveryCounter,
@@ -45,9 +45,12 @@ pub struct RunChecker {
 }
 
 impl RunChecker {
-    /// Returns the names of the suite's checks, followed by `linearizability`.
+    /// Returns the names of the suite's checks, followed by those of a history.
     pub fn names() -> impl Iterator<Item = &'static str> {
-        Suite::NAMES.iter().copied().chain([LINEARIZABILITY])
+        Suite::NAMES
+            .iter()
+            .copied()
+            .chain([LINEARIZABILITY, ISOLATION])
     }
 
     /// Creates the oracle for a new run. The arguments are those of [`Suite::new`].
@@ -62,7 +65,7 @@ impl RunChecker {
             history: OnlineChecker::new(),
             has_workload: false,
             own_history: None,
-            checks_linearizability: filter.is_enabled(LINEARIZABILITY),
+            enabled: [LINEARIZABILITY, ISOLATION].map(|it| filter.is_enabled(it)),
             checked_operations: 0,
             cluster_state: AbstractClusterState::new(replicas),
             deliveries: DeliveryCounter::new(reader),
@@ -70,12 +73,20 @@ impl RunChecker {
         }
     }
 
+    /// Returns the name of the check of the history, if one applies and is enabled.
+    fn history_check(&self) -> Option<&'static str> {
+        let name = match &self.own_history {
+            Some(history) => history.name(),
+            None if self.has_workload => return None,
+            None => LINEARIZABILITY,
+        };
+        self.enabled[usize::from(name == ISOLATION)].then_some(name)
+    }
+
     fn check_history(&mut self) -> Option<RunFailure> {
-        if !self.checks_linearizability {
-            return None;
-        }
+        self.history_check()?;
         if let Some(history) = &self.own_history {
-            self.checked_operations = history.len() as u64;
+            self.checked_operations = history.comparisons();
             return history.check();
         }
         self.checked_operations = self.history.operations() as u64;
@@ -119,12 +130,7 @@ impl Observer for RunChecker {
                 has_machine,
             } => {
                 self.has_workload = true;
-                self.own_history = ModelHistory::new(*workload, *has_machine);
-            }
-            Event::Machine { event, .. } => {
-                if let Some(history) = &mut self.own_history {
-                    history.on_machine_event(stamp, event);
-                }
+                self.own_history = OwnHistory::new(*workload, *has_machine);
             }
             _ if self.has_workload => {
                 self.own_history
@@ -171,7 +177,7 @@ impl TestOracle for RunChecker {
 
     fn auditor(&self, sent: &[InFlightReply]) -> Auditor {
         let (mut suite, mut history) = (self.suite.auditor(), self.history.clone());
-        let mut own_history = self.own_history.as_ref().and_then(ModelHistory::for_audit);
+        let mut own_history = self.own_history.as_ref().and_then(OwnHistory::for_audit);
         for sent in sent {
             match &mut own_history {
                 Some(history) => history.on(sent.stamp, &sent.as_event()),
@@ -186,7 +192,7 @@ impl TestOracle for RunChecker {
 
     fn enable_black_box_checks(&mut self) {
         self.suite.enable_black_box_checks();
-        self.checks_linearizability = true;
+        self.enabled = [true; 2];
     }
 
     fn failure(&self) -> Option<RunFailure> {
@@ -199,9 +205,7 @@ impl TestOracle for RunChecker {
     }
 
     fn checked(&self) -> Vec<(&'static str, u64)> {
-        let has_model = !self.has_workload || self.own_history.is_some();
-        let history = (self.checks_linearizability && has_model)
-            .then_some((LINEARIZABILITY, self.checked_operations));
+        let history = self.history_check().map(|it| (it, self.checked_operations));
         self.suite.counts().chain(history).collect()
     }
 

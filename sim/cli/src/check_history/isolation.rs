@@ -1,6 +1,5 @@
 //! `check-history --model list-append` and `rw-register`: checks transactions against an isolation level.
 
-use std::fmt::Write;
 use std::path::Path;
 use std::time::Instant;
 
@@ -189,21 +188,9 @@ fn weaker_text(weaker: &[(Level, Option<bool>)]) -> String {
 }
 
 fn anomaly_text(narrator: Narrator<'_>, anomaly: &Anomaly) -> String {
-    let mut text = format!("{}: {}\n", anomaly.name(), narrator.summary(anomaly));
-    for (index, cycle) in anomaly.cycles().iter().enumerate() {
-        let condition = narrator.condition(anomaly, index);
-        let indent = if condition.is_some() { "    " } else { "  " };
-        text.extend(condition.map(|it| format!("  {it}:\n")));
-        text.extend(
-            cycle
-                .iter()
-                .map(|it| format!("{indent}{}\n", narrator.dependency(it))),
-        );
-    }
-    for transaction in narrator.involved(anomaly) {
-        let steps = Vec::from_iter(narrator.steps(transaction)).join("; ");
-        let _ = writeln!(text, "  {}: {steps}", narrator.heading(transaction));
-    }
+    let mut text = format!("{}: {}\n", anomaly.name(), narrator.explanation(anomaly));
+    let involved = narrator.involved(anomaly).into_iter();
+    text.extend(involved.map(|it| format!("  {}\n", narrator.transaction(it))));
     text
 }
 

@@ -47,6 +47,15 @@ impl<J: TestOracle> Run<J> {
             (ALWAYS_REFUSED, cluster.clients.permanent_refusals()),
         ];
         let warnings = warnings.into_iter().filter(|(_, times)| *times > 0);
+        let answers = cluster.clients.transactions().into_iter().flat_map(|log| {
+            cluster.membership.log.founders().iter().map(|node| {
+                let count = log.answered.get(node).copied().unwrap_or(0);
+                (
+                    Sometimes.key(&format!("{node} serves a transaction")),
+                    count,
+                )
+            })
+        });
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
             .chain(assertions.map(|(family, (name, held))| (family.key(name), *held)))
@@ -57,6 +66,7 @@ impl<J: TestOracle> Run<J> {
             }))
             .chain(planned_knobs(&self.plan).map(|name| (Knob.key(name), 0)))
             .chain(cluster.trackers.situations.markers())
+            .chain(answers)
             .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()
     }

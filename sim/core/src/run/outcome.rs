@@ -1,6 +1,7 @@
 //! The result of a run that has ended.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::world::config::OutsiderFault::{Isolated, Planned};
 use synod_adapter::ids::Node;
@@ -11,6 +12,7 @@ use synod_check::trace::event_log::EventLogRecorder;
 use synod_check::trace::event_record::TypedTrace;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::packed_log::EventLog;
+use synod_check::trace::schedule::{self, SentTransaction};
 use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::{RunRecord, Verdict};
@@ -48,6 +50,8 @@ pub struct RunOutcome {
     pub trace: TypedTrace,
     /// The origin of the failure, if the second-fault audit has found it.
     pub exposure: Option<Exposure>,
+    /// The transactions of a run that has failed.
+    pub transactions: Vec<Arc<SentTransaction>>,
 }
 
 impl RunOutcome {
@@ -63,6 +67,7 @@ impl RunOutcome {
             spacetime: None,
             steps: Vec::new(),
             effects: BTreeMap::new(),
+            transactions: Vec::new(),
             trace: TypedTrace::default(),
             exposure: None,
         }
@@ -187,6 +192,19 @@ impl<J: TestOracle> Run<J> {
             self.recovery.fault_phase_deliveries,
             self.steps.take().unwrap_or_default(),
         );
+        let log = self.world.cluster().clients.transactions();
+        let log = log.filter(|_| record.verdict.is_failure());
+        let transactions = log.map(|it| it.ended.clone()).unwrap_or_default();
+        let sql = spec
+            .subject
+            .workload()
+            .and_then(|it| it.transactions()?.sql);
+        if let Some(sql) = sql.filter(|_| self.plan.workload.operations == 0) {
+            // The drawn transactions only test for progress.
+            let all = transactions.iter().map(|it| &**it);
+            let scripted = all.filter(|it| !it.transaction.has_drawn_value());
+            trace.schedule = schedule::to_sql(&Vec::from_iter(scripted), sql);
+        }
         // An engine may panic when it is dropped, too.
         if let Err(panic) = catch_panic(|| drop(self))
             && record.verdict == Verdict::Pass
@@ -206,6 +224,7 @@ impl<J: TestOracle> Run<J> {
             spacetime: spacetime.map(Box::new),
             steps,
             effects,
+            transactions,
             trace,
             exposure: None,
         }

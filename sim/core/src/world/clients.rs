@@ -12,6 +12,7 @@ mod producers;
 mod replica_reads;
 mod replies;
 mod service;
+pub(crate) mod transaction_log;
 mod values;
 pub(crate) mod workload;
 
@@ -39,6 +40,7 @@ use self::producers::Producers;
 use self::replica_reads::WeakReads;
 pub(super) use self::replies::{Acknowledgement, Completion};
 use self::service::ServiceStats;
+use self::transaction_log::TransactionLog;
 use self::values::ValueVariations;
 use self::workload::Keys;
 use super::config::RunConfig;
@@ -148,7 +150,7 @@ impl Clients {
             ),
             own: config
                 .workload
-                .map(|it| OwnOperations::new(it, config.payloads.clone())),
+                .map(|it| OwnOperations::new(it, config.payloads.clone(), &config.plan.workload)),
             producers: Producers::new(config),
             working: false,
             is_quiesced: false,
@@ -377,6 +379,15 @@ impl Clients {
     /// Returns how often the engine has said that it will never execute an operation of a user's workload.
     pub fn permanent_refusals(&self) -> u64 {
         self.own.as_ref().map_or(0, |it| it.permanent_refusals)
+    }
+
+    /// Returns the transactions so far, if the operations are transactions.
+    pub fn transactions(&self) -> Option<&TransactionLog> {
+        self.own.as_ref()?.transactions.as_ref()
+    }
+
+    pub fn transactions_mut(&mut self) -> Option<&mut TransactionLog> {
+        self.own.as_mut()?.transactions.as_mut()
     }
 
     /// Returns the keys of the gets that observe the whole state.

@@ -165,7 +165,9 @@ pub struct RecordedOperation {
 
 impl RecordedOperation {
     /// Returns an operation on key 0 that has no log position and comes from no file.
-    pub(crate) fn of_first_key(
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn of_first_key(
         process: u32,
         asked: Invocation,
         outcome: Outcome,

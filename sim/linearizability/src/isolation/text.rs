@@ -57,14 +57,31 @@ impl<'h> Narrator<'h> {
             Outcome::Unknown => "outcome unknown",
             _ => "aborted",
         };
-        let (process, line) = (
-            self.history.process_name(operation.process),
-            operation.lines[0],
-        );
-        format!(
-            "T{} (process {process}, line {line}, {outcome})",
-            transaction + 1
-        )
+        let process = self.history.process_name(operation.process);
+        match (transaction + 1, operation.lines[0]) {
+            (number, 0) => format!("T{number} ({process}, {outcome})"),
+            (number, line) => format!("T{number} (process {process}, line {line}, {outcome})"),
+        }
+    }
+
+    /// Returns the heading and the steps of `transaction` as one line.
+    #[must_use]
+    pub fn transaction(&self, transaction: u32) -> String {
+        let steps = Vec::from_iter(self.steps(transaction)).join("; ");
+        format!("{}: {steps}", self.heading(transaction))
+    }
+
+    /// Returns the summary of `anomaly`, and an indented line for each edge of its cycles.
+    #[must_use]
+    pub fn explanation(&self, anomaly: &Anomaly) -> String {
+        let mut text = self.summary(anomaly);
+        for (index, cycle) in anomaly.cycles().iter().enumerate() {
+            let condition = self.condition(anomaly, index);
+            let indent = if condition.is_some() { "    " } else { "  " };
+            text.extend(condition.map(|it| format!("\n  {it}:")));
+            text.extend((cycle.iter()).map(|it| format!("\n{indent}{}", self.dependency(it))));
+        }
+        text
     }
 
     /// Returns a text such as `read x = [1, 2]` for each step of `transaction`.

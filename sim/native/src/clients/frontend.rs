@@ -9,6 +9,7 @@ use super::limits::Unreadable;
 use super::lines::LineChannel;
 use super::observations::shown;
 use super::rule_counts;
+use super::sql::SqlSessions;
 use crate::error::RunnerError;
 use crate::kernel::platform::Program;
 use crate::kernel::tasks::ProcessId;
@@ -21,6 +22,7 @@ use crate::{blame, frames};
 #[derive(Clone)]
 pub(crate) enum Frontend {
     Connections(Connections),
+    Sql(SqlSessions),
     /// The server itself reads lines.
     Server(LineChannel),
     /// A client program does. It starts once the server listens on `port`.
@@ -47,7 +49,8 @@ impl Frontend {
                 process: None,
             },
             None if rules.protocol.uses_lines() => Self::Server(channel),
-            None => Self::Connections(Connections::new(rules)),
+            None => SqlSessions::new(rules)
+                .map_or(Self::Connections(Connections::new(rules)), Self::Sql),
         })
     }
 
@@ -92,6 +95,7 @@ impl Frontend {
             Self::Connections(connections) => {
                 connections.on_request(&mut kernel.net, client, bytes, out)
             }
+            Self::Sql(sessions) => sessions.on_request(&mut kernel.net, client, bytes, out),
             Self::Server(channel) | Self::Program { channel, .. } if channel.is_attached() => {
                 channel.on_request(kernel, client, bytes)
             }
@@ -133,6 +137,10 @@ impl Frontend {
     ) -> Result<bool, Unreadable> {
         match self {
             Self::Connections(connections) => connections.collect_replies(&mut kernel.net, out),
+            Self::Sql(sessions) => {
+                let now = kernel.now();
+                sessions.advance(&mut kernel.net, now, out)
+            }
             Self::Server(channel) | Self::Program { channel, .. } => {
                 let has_started = !channel.awaits_init;
                 let has_output = channel.collect(kernel, role, out)?;
@@ -141,6 +149,14 @@ impl Frontend {
                 }
                 Ok(has_output)
             }
+        }
+    }
+
+    /// Returns when a client sends its next statement, on the kernel's clock.
+    pub fn deadline(&self) -> Option<u64> {
+        match self {
+            Self::Sql(sessions) => sessions.deadline(),
+            _ => None,
         }
     }
 
@@ -155,6 +171,7 @@ impl Frontend {
     pub const fn observations(&mut self) -> &mut Vec<Observation> {
         match self {
             Self::Connections(connections) => &mut connections.observations,
+            Self::Sql(sessions) => &mut sessions.observations,
             Self::Server(channel) | Self::Program { channel, .. } => &mut channel.observations,
         }
     }

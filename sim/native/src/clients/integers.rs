@@ -19,7 +19,7 @@ pub(super) fn encode(body: &mut Value) {
     let Some(fields) = body.as_object_mut() else {
         return;
     };
-    fields.retain(|name, value| name != "answered_below" && *value != false);
+    fields.retain(|name, value| !matches!(&**name, "answered_below" | "pauses") && *value != false);
     for (_, value) in fields.iter_mut().filter(|(name, _)| *name != "type") {
         if let Value::String(text) = value {
             let number = xxh3_64(text.as_bytes()) >> (u64::BITS - BITS);

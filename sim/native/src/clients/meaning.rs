@@ -4,6 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use synod_adapter::server::{LockAction, TaskOutcome};
+use synod_adapter::workload::transactions::result_of_steps;
 use synod_adapter::{Action, Refusal, Return};
 
 use super::reply::{Evidence, Reply};
@@ -164,6 +165,17 @@ pub(super) fn of_operation(
     let value = || value_in(&reply.body, operation.value.as_deref(), rules);
     match action {
         _ if reply.evidence == Evidence::Inconclusive => Meaning::Unrecognised,
+        _ if rules.txn.as_ref().is_some_and(|it| it.is_abort(&text)) => {
+            Meaning::Refused(Refusal::Never)
+        }
+        _ if rules.txn.is_some() && matches(operation.ok.as_ref(), text.starts_with(SUCCESS)) => {
+            let document: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            let steps = document.pointer(operation.value.as_ref().map_or("", |it| it));
+            let result = steps.and_then(result_of_steps);
+            result.map_or(Meaning::NoValue, |it| {
+                Meaning::Done(Return::Value(Some(it.into())))
+            })
+        }
         Action::Get if matches(operation.absent.as_ref(), text == "nil") => {
             Meaning::Done(Return::Value(None))
         }

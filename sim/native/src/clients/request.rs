@@ -6,6 +6,8 @@ use std::net::Ipv4Addr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use synod_adapter::server::LockRequest;
+use synod_adapter::workload::OpaqueCall;
+use synod_adapter::workload::transactions::Transaction;
 use synod_adapter::{Action, Call};
 
 use super::pipeline::Role;
@@ -14,6 +16,9 @@ use crate::server_file::placeholders::fill;
 use crate::server_file::{
     ClientRules, EarlierRequest, Encoding, OperationRules, Template, WireProtocol, words,
 };
+
+/// The placeholder of a transaction's steps, which are JSON already.
+const STEPS: &str = "txn";
 
 pub(super) struct Request {
     pub bytes: Vec<u8>,
@@ -72,6 +77,11 @@ impl Operation {
 
     /// Returns `None` if the server lacks the operation.
     pub fn of_call(rules: &'static ClientRules, call: &Call, turn: u64) -> Option<Self> {
+        if let Some(transactions) = &rules.txn {
+            let transaction = Transaction::decode(OpaqueCall::of(call)?.operation().bytes)?;
+            let arguments = [(STEPS, transaction.to_json(None).to_string())].into();
+            return Some(Self::new(transactions.call.as_ref()?, arguments, turn));
+        }
         let (value, expected): (&[u8], &[u8]) = match &call.action {
             Action::Put(value) | Action::Append(value) => (value, &[]),
             Action::Cas { expected, new } => (new, expected.as_deref().unwrap_or_default()),
@@ -186,7 +196,7 @@ pub(super) fn encode(
         name.eq_ignore_ascii_case("content-type") && value.contains("x-www-form-urlencoded")
     });
     let body = fill(template, |name| {
-        if is_json {
+        if is_json && name != STEPS {
             in_json(argument(name))
         } else if is_form {
             in_url(&argument(name))

@@ -167,6 +167,18 @@ impl RuleCounts {
         let meaning = reply.map_or(Meaning::Unknown, |it| {
             meaning::of(client, rules, action, it)
         });
+        if client.txn.is_some() {
+            let (is_done, text) = (matches!(meaning, Meaning::Done(_)), reply.map(Reply::text));
+            let place = (rules.value.as_ref()).filter(|_| is_done || meaning == Meaning::NoValue);
+            let text = &text.unwrap_or_default();
+            return match place {
+                Some(pointer) => {
+                    self.count(Symptom::NoSuccess, request, true, text);
+                    self.count(Symptom::NothingFound, pointer.place(), is_done, text);
+                }
+                None => self.count(Symptom::NoSuccess, request, is_done, text),
+            };
+        }
         let earlier = self.store.get(&key).cloned();
         let value = earlier.clone().map_or(Some(None), |it| it.map(|it| it.0));
         if let Some(reply) = reply {

@@ -51,6 +51,7 @@ pub(super) fn report(
         let check = match parts[..] {
             [_, "watch" | "produce" | "fetch"] => "stream",
             [_, "enqueue" | "dequeue" | "ack"] => "queue",
+            [_, "txn"] => "isolation",
             _ if is_lock => "mutual-exclusion",
             _ => "linearizability",
         };

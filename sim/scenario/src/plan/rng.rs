@@ -72,6 +72,9 @@ pub enum PlanKey {
     /// The kind, duration and targets of a nemesis fault. The ordinal is its position in time.
     NemesisFault = 41,
     ValueSize = 42,
+    Statements = 154,
+    StatementPause = 155,
+    KeyLifetime = 156,
     Others = 43,
     Budget = 44,
     FirstAnswerWithin = 60,

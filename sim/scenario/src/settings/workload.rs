@@ -5,6 +5,7 @@ use std::fmt::{self, Write};
 use serde::Deserialize;
 use synod_adapter::ids::Client;
 use synod_adapter::time::{Instant, Span};
+use synod_adapter::workload::transactions::{STATEMENTS_MAX, TransactionShape};
 
 use super::{Printed, always, if_changed, section};
 use crate::key_types::{Table, ValueKind, keys};
@@ -123,6 +124,26 @@ section! {
         ///
         /// Default: `"0B"`
         "value-size" value_size: Ranged<Size> => u32 = 0, ValueSize, always;
+
+        /// The most reads and appends of a transaction. A scenario with this key applies only to an engine
+        /// that has transactions.
+        ///
+        /// Default: `4`
+        "statements" statements: Ranged<Count>,
+            bounded(1, STATEMENTS_MAX as i128, "a transaction has 1 to 10 statements")
+            => u8 = TransactionShape::DEFAULT.statements, Statements, if_changed;
+
+        /// The longest pause before a statement of a transaction. A third of the statements have none.
+        ///
+        /// Default: `"4ms"`
+        "statement-pause" statement_pause: Ranged<Time>, bounded(0, HOUR, "a pause is at most 1h")
+            => Span = TransactionShape::DEFAULT.pause, StatementPause, if_changed;
+
+        /// The number of transactions after which a new key replaces the oldest of the `keys` in use.
+        ///
+        /// Default: `3`
+        "key-lifetime" key_lifetime: Ranged<Count>, bounded(1, 1_000, "a key is replaced after 1 to 1,000 transactions")
+            => u32 = TransactionShape::DEFAULT.key_lifetime, KeyLifetime, if_changed;
     }
     others {
         /// Clients of the workload that invoke no random operations. The other clients keep their

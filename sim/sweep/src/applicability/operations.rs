@@ -10,6 +10,22 @@ use super::is_built_in;
 /// Returns why the first step that `subject` cannot take does not apply.
 pub(super) fn unsupported(subject: &dyn Subject, scenario: &Scenario) -> Option<String> {
     let is_built_in = is_built_in(scenario);
+    let has_transactions = subject
+        .workload()
+        .is_some_and(|it| it.transactions().is_some());
+    let (workload, name) = (scenario.workload.as_ref(), subject.name());
+    if workload.is_some_and(|it| it.statements.is_some()) && !has_transactions {
+        return Some(format!(
+            "`workload.statements` needs transactions, which `{name}` does not have"
+        ));
+    }
+    let clients = workload.and_then(|it| it.clients.as_ref());
+    let is_sequential = clients.is_some_and(|it| it.get_ref().max() < 2);
+    if has_transactions && is_built_in && scenario.weight > 0 && is_sequential {
+        return Some(format!(
+            "it has one client, so the transactions of `{name}` never overlap"
+        ));
+    }
     scenario.steps.iter().find_map(|step| {
         let problem = problem_of(subject, &step.verb, is_built_in)?;
         Some(format!("line {} {problem}", step.line))

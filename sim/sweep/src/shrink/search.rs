@@ -38,6 +38,8 @@ pub struct Shrunk {
     pub plan: Plan,
     /// The result of running the plan.
     pub record: RunRecord,
+    /// The SQL of the script's transactions, in order.
+    pub schedule: Vec<String>,
     /// The work that shrinking took.
     pub spent: WorkDone,
     /// Whether the search finished before its budget ran out.
@@ -86,9 +88,16 @@ pub fn shrink(
         silent: false,
         told: on_improvement,
     };
-    let is_done = search.run_passes();
-    search.case.budget = all;
-    let brief = search.labelled();
+    let (is_done, brief) = if search.fix_schedule() {
+        // The other passes and the labels would move the times of its statements.
+        search.descend(|plan, _| edits::fewer_replicas(plan));
+        search.settings();
+        (!search.case.should_stop(), search.best_file())
+    } else {
+        let is_done = search.run_passes();
+        search.case.budget = all;
+        (is_done, search.labelled())
+    };
     let ShrinkSearch {
         case, best, record, ..
     } = search;
@@ -99,6 +108,8 @@ pub fn shrink(
         case.unhealed_replicas(&best, &record)
             .filter(|_| !case.trial(&edits::fully_healed(&best)).meets(&case.goal)),
     );
+    let sql = (case.spec.subject.workload()).and_then(|it| it.transactions()?.sql);
+    let schedule = sql.map_or_else(Vec::new, |_| case.trial(&best).schedule);
     let repro_writer = case.repro_writer.with_outcome(&record);
     let file = repro_writer
         .titled(&brief, &best, &title(plan, &record), &why)
@@ -112,6 +123,7 @@ pub fn shrink(
         lines: brief.length(),
         plan: best,
         record,
+        schedule,
         spent: case.spent,
         is_done,
     })

@@ -79,9 +79,13 @@ fn run_here(spec: &RunSpec, extent: Extent) -> Option<Trial> {
         Extent::FaultPhase => Some(SteppedRun::start(spec).finish_fault_phase()),
     });
     let outcome = outcome.ok()??;
+    let involved = outcome.trace.involved(&outcome.record);
     Some(Trial {
         failure: target_failure(&outcome.record, &outcome.trace),
-        replicas: outcome.trace.involved(&outcome.record).replicas().collect(),
+        replicas: involved.replicas().collect(),
+        cited_events: involved.details.cited_events,
+        transactions: outcome.transactions,
+        schedule: outcome.trace.schedule,
         effects: outcome.effects,
         record: outcome.record,
         exposure: outcome.exposure,

@@ -1,10 +1,12 @@
 //! The result of running one candidate.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use synod_adapter::ids::Node;
-use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::checkers::filter::{EXPECTATION, FENCING_AUDIT, ISOLATION, LAST_QUORUM_AUDIT};
 use synod_check::trace::event_record::TypedTrace;
+use synod_check::trace::schedule::SentTransaction;
 use synod_core::run::Exposure;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::failure_of;
@@ -31,6 +33,11 @@ pub(crate) struct Trial {
     pub replicas: Vec<Node>,
     /// How often each part of the plan took effect.
     pub effects: BTreeMap<EffectKey, u64>,
+    /// The events that the failure cites.
+    pub cited_events: Vec<u64>,
+    pub transactions: Vec<Arc<SentTransaction>>,
+    /// The SQL of a script's transactions.
+    pub schedule: Vec<String>,
 }
 
 impl Trial {
@@ -52,6 +59,7 @@ pub fn target_failure(record: &RunRecord, trace: &TypedTrace) -> Option<TargetFa
         }
         EXPECTATION => details.expectation,
         FENCING_AUDIT | LAST_QUORUM_AUDIT if class == Verdict::Safety => details.inner_check,
+        ISOLATION => details.anomaly,
         _ => details.site,
     };
     Some(TargetFailure { class, check, site })

@@ -366,6 +366,9 @@ fn run_plan(spec: &RunSpec, plan: &Plan, extent: Extent) -> Trial {
         exposure: None,
         replicas: Vec::new(),
         effects: Default::default(),
+        cited_events: Vec::new(),
+        transactions: Vec::new(),
+        schedule: Vec::new(),
     })
 }
 

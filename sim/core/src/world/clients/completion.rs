@@ -1,5 +1,8 @@
 //! The end of a request: its entry in the history, and the state that the client keeps of it.
 
+use synod_adapter::ids::Client;
+use synod_adapter::workload::transactions::Transaction;
+use synod_adapter::workload::{OpaqueCall, Payloads};
 use synod_check::trace::event::{Event, Outcome};
 use synod_linearizability::history::operation::Action;
 
@@ -119,6 +122,17 @@ impl Clients {
         request: &Request,
         outcome: &Outcome,
     ) {
+        if let Some(log) = self.transactions_mut()
+            && let Some(operation) = OpaqueCall::of(&request.call).map(OpaqueCall::operation)
+            && let Some(transaction) = Transaction::decode(&Payloads::expand(operation.bytes))
+        {
+            let sender = ((Client(client), request.sequence), request.asked);
+            log.on_end(
+                (operation.kind, transaction),
+                sender,
+                (request.since, ctx.now),
+            );
+        }
         let invoked_at = request.since.time;
         self.service
             .on_complete(ctx.now, client, invoked_at, &request.call, outcome);

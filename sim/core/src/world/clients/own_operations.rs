@@ -4,10 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::Client;
 use synod_adapter::process::MISUSE_PREFIX;
+use synod_adapter::workload::transactions::{Transaction, TransactionShape};
 use synod_adapter::workload::{DynWorkload, OpaqueCall, OperationKind, OperationSource, Payloads};
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Call, Return, Text};
 use synod_scenario::choices::{DecisionSource, StreamKey, Topic};
+use synod_scenario::plan::Workload;
+
+use super::transaction_log::TransactionLog;
 
 /// The state of a user's workload in one run.
 #[derive(Clone)]
@@ -19,11 +23,24 @@ pub(super) struct OwnOperations {
     pub permanent_refusals: u64,
     /// The last acknowledged write of each client, and its result.
     last_writes: BTreeMap<Client, (Text, Text)>,
+    /// Set if the operations are transactions.
+    pub transactions: Option<TransactionLog>,
 }
 
 impl OwnOperations {
-    pub const fn new(workload: &'static dyn DynWorkload, payloads: Option<Payloads>) -> Self {
+    pub fn new(
+        workload: &'static dyn DynWorkload,
+        payloads: Option<Payloads>,
+        settings: &Workload,
+    ) -> Self {
+        let shape = TransactionShape {
+            keys: settings.keys,
+            key_lifetime: settings.key_lifetime,
+            statements: settings.statements,
+            pause: settings.statement_pause,
+        };
         Self {
+            transactions: workload.transactions().map(|_| TransactionLog::new(shape)),
             workload,
             payloads,
             count: 0,
@@ -43,7 +60,10 @@ impl OwnOperations {
         let last_write = self.last_writes.get(&client);
         let last_write = last_write.map(|(operation, result)| (&operation[..], &result[..]));
         let mut source = OperationSource::new(seed, self.count, client, last_write);
-        let bytes = self.workload.next(kind, &mut source);
+        let bytes = match &self.transactions {
+            Some(log) => Transaction::draw_with(log.shape, kind, &mut source).encode(),
+            None => self.workload.next(kind, &mut source),
+        };
         self.call(kind, &bytes)
     }
 
@@ -60,6 +80,9 @@ impl OwnOperations {
 
     fn call(&mut self, kind: OperationKind, bytes: &[u8]) -> Call {
         self.count += 1;
+        if let Some(log) = &mut self.transactions {
+            log.on_drawn(&Transaction::decode(bytes).unwrap_or_default());
+        }
         let bytes = &self.shorten(bytes);
         match kind {
             OperationKind::Write => OpaqueCall::Write(self.count, bytes).to_call(),
@@ -75,7 +98,10 @@ impl OwnOperations {
 
     /// Returns the keys of the gets that carry the audit reads.
     pub fn audit_keys(&self) -> Vec<Text> {
-        let reads = BTreeSet::from_iter(self.workload.audit_reads());
+        let reads = BTreeSet::from_iter(match &self.transactions {
+            Some(log) => log.audit_reads(),
+            None => self.workload.audit_reads(),
+        });
         let key = |read: &Vec<u8>| OpaqueCall::Read(&self.shorten(read)).to_call().key;
         reads.iter().map(key).collect()
     }

@@ -222,6 +222,9 @@ impl Clients {
                 Completion::AtLeader
             }
         };
+        if let Some(log) = self.transactions_mut() {
+            *log.answered.entry(from).or_default() += 1;
+        }
         self.end_at(ctx, client, index, outcome);
         completion
     }
@@ -370,9 +373,14 @@ impl Clients {
     ) {
         let state = &mut self.each[usize::from(client)];
         let request = &mut state.requests[index];
-        let is_permanent = refusal == Refusal::Never;
-        if let Some(own) = &mut self.own {
-            own.permanent_refusals += u64::from(is_permanent);
+        let mut is_permanent = refusal == Refusal::Never;
+        match &mut self.own {
+            // The refusal is an abort, after which an audit tries again.
+            Some(own) if own.transactions.is_some() => {
+                is_permanent &= request.purpose != Purpose::Audit
+            }
+            Some(own) => own.permanent_refusals += u64::from(is_permanent),
+            None => {}
         }
         if request.was_sent_once() && (is_permanent || request.on_refusal == OnRefusal::Fail) {
             ctx.count_milestone(Milestone::DefiniteRefusal);

@@ -192,6 +192,11 @@ impl DynCluster<'_> {
                     Observation::WritePosition { request, position } => {
                         self.clients.producers.on_position(request, position);
                     }
+                    Observation::Statement { request, index } => {
+                        if let Some(log) = self.clients.transactions_mut() {
+                            log.on_statement(request, index, self.ctx.now);
+                        }
+                    }
                     Observation::AssertionEvaluated(_, name, Err(_))
                         if expected.iter().any(|it| it == name)
                             && self.storage_checks.injected.excuses_halt(node) =>

@@ -79,6 +79,7 @@ impl Trackers {
             }
             Observation::Exchange(_)
             | Observation::WritePosition { .. }
+            | Observation::Statement { .. }
             | Observation::CommandEnded(..) => {}
         }
     }

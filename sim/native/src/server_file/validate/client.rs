@@ -2,7 +2,8 @@
 
 use super::{Validator, is_identifier};
 use crate::server_file::{
-    ConsumerRules, LockRules, OperationName, OperationRules, Placed, Template, WireProtocol, words,
+    ConsumerRules, LockRules, OperationName, OperationRules, Placed, Template, TransactionRules,
+    WireProtocol, words,
 };
 
 /// Pairs of placeholders of which a request needs only one.
@@ -78,6 +79,15 @@ impl Validator<'_> {
                 "add them",
             );
         }
+        self.check_presence(
+            "txn",
+            client.txn.is_some(),
+            *client.protocol != WireProtocol::Resp,
+            client.protocol.is_sql(),
+        );
+        if let Some(rules) = &client.txn {
+            return self.check_transactions(rules);
+        }
         client.lock.iter().for_each(|it| self.check_lock(it));
         self.check_feeds();
         let arguments = ["key", "value", "expected"];
@@ -93,13 +103,88 @@ impl Validator<'_> {
             self.check_presence(
                 name,
                 rules.is_some(),
-                !uses_lines,
+                !uses_lines && !client.protocol.is_sql(),
                 matches!(name, "get" | "put") && !client.lacks_store(),
             );
             if let Some(rules) = rules {
                 self.check_requests(name, rules, &arguments[..count], &arguments[..count]);
                 self.check_replies(name, rules);
             }
+        }
+    }
+
+    fn check_transactions(&mut self, rules: &TransactionRules) {
+        let client = &self.file.client;
+        let (is_sql, is_http) = (
+            client.protocol.is_sql(),
+            *client.protocol == WireProtocol::Http,
+        );
+        let of_keys = [
+            &client.get,
+            &client.local_get,
+            &client.put,
+            &client.append,
+            &client.cas,
+            &client.create,
+            &client.delete,
+        ];
+        let of_feeds = [&client.produce, &client.enqueue, &client.ack];
+        let has_others = of_keys.into_iter().chain(of_feeds).any(Option::is_some)
+            || [&client.watch, &client.fetch, &client.dequeue]
+                .into_iter()
+                .any(Option::is_some)
+            || client.lock.is_some()
+            || client.model.is_some()
+            || client.operations.is_some();
+        self.require(
+            !has_others,
+            rules.isolation.place(),
+            "clients send either transactions or other operations",
+            "use a second server file",
+        );
+        self.check_presence(
+            "txn.aborted",
+            rules.aborted.is_some(),
+            is_sql || is_http,
+            false,
+        );
+        self.check_presence("txn.call", rules.call.is_some(), is_http, true);
+        if let Some(call) = rules.call.as_ref().filter(|_| is_http) {
+            self.check_requests("txn.call", call, &["txn"], &["txn"]);
+            call.value.iter().for_each(|it| self.check_pointer(it));
+        }
+        for (name, template, arguments) in [
+            ("txn.user", &rules.user, &[][..]),
+            ("txn.database", &rules.database, &[]),
+            ("txn.begin", &rules.begin, &[]),
+            ("txn.audit-begin", &rules.audit_begin, &[]),
+            ("txn.read", &rules.read, &["key"]),
+            ("txn.append", &rules.append, &["key", "value"]),
+        ] {
+            self.check_presence(name, template.is_some(), is_sql, !arguments.is_empty());
+            let Some(template) = template else {
+                continue;
+            };
+            let used = self.check_placeholders(template, template.place(), arguments);
+            for argument in arguments
+                .iter()
+                .filter(|it| !used.iter().any(|used| used == *it))
+            {
+                let title = format!("`{name}` does not send its {{{argument}}}");
+                self.require(
+                    false,
+                    template.place(),
+                    &title,
+                    "add the placeholder to the statement",
+                );
+            }
+            let is_text = !template.trim().is_empty() && !template.contains('\0');
+            self.require(
+                is_text,
+                template.place(),
+                "the text is empty or has a NUL",
+                "write SQL or a name",
+            );
         }
     }
 

@@ -8,6 +8,7 @@ type Texts = (&'static str, &'static [&'static str]);
 
 const HTTP: Texts = ("reply", &["200 x", "204 ", "307 ", "404 Q", "503 {}"]);
 const RESP: Texts = ("reply", &["+OK", "-ERR x", ":1", "$v", "nil"]);
+const SQL: Texts = ("error", &["40001 x", "XX000 Q", "1213 y", "57P01 z"]);
 const EVENTS: Texts = ("event", &[r#"{"a":"b"}"#, r#"{"Z":7}"#]);
 const LINES: Texts = ("log line", &["x", "7", "[Q]"]);
 
@@ -16,8 +17,10 @@ impl Validator<'_> {
         let (file, client) = (self.file, &self.file.client);
         let replies = match *client.protocol {
             WireProtocol::Resp => RESP,
+            WireProtocol::Postgres | WireProtocol::Mysql => SQL,
             _ => HTTP,
         };
+        self.check_each(client.txn.iter().flat_map(|it| &it.aborted), replies);
         self.check_each(
             [&client.retry, &client.unknown, &client.missing]
                 .into_iter()
