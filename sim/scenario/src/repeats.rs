@@ -157,8 +157,10 @@ fn count_of(repeat: Option<&Toml<'_>>) -> Result<Ranged<Count>, Problem> {
     Ok(count)
 }
 
-/// Returns the replica of each turn, and the condition for that turn.
-fn replicas_of(each: Option<&Toml<'_>>) -> Result<Vec<(Option<Node>, Option<Turn>)>, Problem> {
+/// The replica of a turn, and the condition for that turn.
+type ReplicaTurn = (Option<Node>, Option<Turn>);
+
+fn replicas_of(each: Option<&Toml<'_>>) -> Result<Vec<ReplicaTurn>, Problem> {
     let Some(each) = each else {
         return Ok(vec![(None, None)]);
     };
