@@ -62,10 +62,10 @@ fn main() -> ExitCode {
 
 #[cfg(test)]
 mod tests {
-    /// The built-in engine has no log events, `always` assertions, workload of its own or locks.
+    /// The built-in engine has no log events, `always` assertions, workload of its own, transactions or locks.
     const CHECKS_OF_OTHER_ENGINES: &str = "always applied-entries commit-index committed-entries \
-        final-configuration leader-completeness log-matching log-replay match-index \
-        mutual-exclusion one-leader queue replica-audit state-machine stream terms votes";
+        final-configuration isolation leader-completeness log-matching log-replay \
+        match-index mutual-exclusion one-leader queue replica-audit state-machine stream terms votes";
 
     #[test]
     fn every_check_has_a_reproducer_for_check_isolation() {
