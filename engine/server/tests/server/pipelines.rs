@@ -91,7 +91,10 @@ fn clients_that_do_not_read_large_replies_take_bounded_memory() {
             .write_all(b"MGET v v v v v v v v\r\nQUIT\r\n")
             .unwrap();
     }
-    assert_eq!(resp(&server.report, "STRLEN v"), ":1000000");
+    // A dev build can take longer than a call's timeout to encode the 320 MiB that have room.
+    let mut lengths = (0..10).map(|_| resp(&server.report, "STRLEN v"));
+    let length = lengths.find(|it| !it.starts_with("-TRYAGAIN"));
+    assert_eq!(length.as_deref(), Some(":1000000"));
     let readers = streams.into_iter().map(|stream| {
         std::thread::spawn(move || {
             let (mut reader, mut first) = (BufReader::new(stream), String::new());
