@@ -7,6 +7,7 @@ import base64
 import json
 import sys
 from http.client import HTTPConnection, HTTPException
+from typing import Any
 
 from client_lines import ABORTED, RETRY, Body, error, paced, serve
 
@@ -29,7 +30,8 @@ def call(connection: HTTPConnection, method: str, request: Body) -> Body:
 def transact(connection: HTTPConnection, request: Body) -> Body:
     lists: dict[int, list[int]] = {}
     revisions: dict[int, int] = {}
-    snapshot, steps = 0, []
+    steps: list[list[Any]] = []
+    snapshot = 0
     try:
         for action, key, value in paced(request):
             if key not in lists:
