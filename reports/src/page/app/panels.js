@@ -217,6 +217,8 @@ function itemOf(point) {
   item.addEventListener("click", (event) => {
     if (event.ctrlKey || event.metaKey) return;
     event.preventDefault();
+    // At the end of the page, no scroll can keep the line under the second click.
+    if (event.detail > 1) return;
     const top = item.getBoundingClientRect().top;
     select(point, true);
     reveal(point);
