@@ -46,7 +46,7 @@ fn subject_must_be_registered() {
         &[
             "`etcd` is not a system under test",
             "x.toml:4:11",
-            "known: abd, forwarding, primary_copy, synod",
+            "known: abd, forwarding, list-append, primary_copy, synod",
         ],
     );
     assert_contains(
