@@ -194,6 +194,8 @@ pub(crate) fn printable(bytes: &[u8]) -> String {
             .map_or("", |(_, rest)| rest)
     });
     String::from_iter(first.chain(rest))
+        // A space in its place would make the line look indented.
+        .trim_start_matches(|it: char| it.is_control() && it != '\t')
         .trim_end()
         .replace(char::is_control, " ")
 }
@@ -218,6 +220,12 @@ fn matches(pattern: &Regex, line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_white_space_indents_a_line() {
+        assert_eq!(printable(b"\r\x1b[2Kno space\x07left"), "no space left");
+        assert_eq!(printable(b"\tat Main.run"), " at Main.run");
+    }
 
     #[test]
     fn the_shortcut_agrees_with_the_pattern() {
