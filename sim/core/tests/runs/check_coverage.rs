@@ -176,6 +176,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
             SECOND_FAULT_AUDIT,
             UNEXPLAINED_HALT,
             FENCING_AUDIT,
+            ISOLATION,
         ]
         .contains(name)
     });
