@@ -165,7 +165,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let drops_admitted =
             |it: &Reservation| it.snapshot_bytes < current.snapshot_bytes.min(admitted);
         // The demand and the reports change while the voters get their space, and must not keep a rise from ending.
-        let running = rise.filter(|it| it.next.room() <= supply.room && !drops_admitted(&it.next));
+        // A voter holds both reservations until the rise is applied.
+        let running = rise.filter(|it| {
+            current.capacity().join(it.next.capacity()).room() <= supply.room
+                && !drops_admitted(&it.next)
+        });
         // Even the smallest window may exceed the supply.
         let is_possible = |it: &Reservation| it.room() <= supply.room.max(current.room());
         let fresh = || {
