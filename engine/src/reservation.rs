@@ -132,6 +132,12 @@ impl Reservation {
 
     /// Returns the reservation for `demand`, unless this one is close enough to it.
     pub(crate) fn next(&self, demand: &Demand, supply: &Supply) -> Option<Self> {
+        // A budget that was lowered below the reservation takes effect once the state takes at most half of its room.
+        let (mut supply, needed) = (*supply, demand.state.total);
+        if needed.saturating_add(demand.blocked.cost.growth) <= supply.ceiling / 2 {
+            supply.room = supply.room.min(supply.ceiling);
+        }
+        let supply = &supply;
         // A command that would be refused anyway must not take the space of the state for its window.
         let mut next = Some(self.sized(demand, supply, demand.blocked.cost.bytes))
             .filter(|it| it.admits_blocked(demand))

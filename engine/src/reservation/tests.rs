@@ -50,6 +50,24 @@ fn reservation_follows_the_state_in_large_steps() {
 }
 
 #[test]
+fn reservation_returns_to_a_lowered_budget_once_the_state_is_small() {
+    let large = demand(10 * MIB, 0, 100, false);
+    let mut current = settled(Reservation::default(), &large, 64 * MIB);
+    let ceiling = 4 * MIB;
+    for _ in 0..6 {
+        // The voter keeps what it holds, and gets nothing beyond its budget.
+        let supply = Supply {
+            room: current.room().max(ceiling),
+            smallest_voter: NodeId(2),
+            ceiling,
+        };
+        let next = current.next(&demand(1000, 0, 100, false), &supply);
+        current = next.unwrap_or(current);
+    }
+    assert!(current.room() <= ceiling, "{current:?}");
+}
+
+#[test]
 fn a_later_leader_learns_that_the_disks_have_space_again() {
     let demand = demand(MIB, 0, 100, false);
     let tight = settled(Reservation::default(), &demand, 64 * MIB);
