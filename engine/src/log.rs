@@ -141,7 +141,7 @@
 //!
 //! A promise is durable once A has been written and synced, and then B.
 //!
-//! Every boot, and every failed write or fsync of a copy, creates a new pair with the next
+//! Every boot, and every failed write or fsync of a copy, creates a new pair with a higher
 //! generation. The node writes and syncs both copies, syncs the directory, removes all older pairs
 //! and syncs the directory again. Only then does it send a reply that depends on the promise. Every
 //! intact copy is therefore at least as high as every promise that the node has sent. A pair that is

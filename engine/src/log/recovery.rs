@@ -51,7 +51,7 @@ const ROUNDS: u32 = 2;
 /// The result of recovery.
 #[derive(Clone, Debug)]
 pub(crate) struct RecoveredFiles {
-    /// The highest intact promise, with the highest generation in any file name and the highest
+    /// The highest intact promise, with the highest number in any file name as its generation, and the highest
     /// incarnation in any copy.
     pub promise: PromiseCopy,
     /// All promise files.

@@ -387,7 +387,8 @@ impl Recovery {
 
     /// Merges the intact promise copies, taking the highest value of each field.
     fn merge_promises<P: Probe>(&self, probe: &mut P) -> Result<PromiseCopy, Halt> {
-        let (identity, generation) = (self.identity, self.generation);
+        // A free file may hold a copy whose name is gone. Under the same name again, that copy would be valid.
+        let (identity, generation) = (self.identity, self.generation.max(self.number - 1));
         if self.copies.is_empty() {
             let halt = if self.unreadable_promises.is_empty() {
                 Halt::PromiseLost
