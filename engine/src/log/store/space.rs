@@ -112,7 +112,10 @@ impl OpenStore {
     ) -> Option<StoreEvent> {
         let (pool, needs) = (disk.pool()?, self.log.needs(disk));
         let measured = (self.space.report.offer.held, pool.is_refused());
-        if now >= self.space.measure_at || self.space.measured != measured {
+        // A measurement can change the capacity that the node holds, so a step has only one.
+        let is_outdated =
+            self.space.measured != measured && self.space.measure_at != now + MAX_DELAY;
+        if now >= self.space.measure_at || is_outdated {
             (self.space).measure(
                 (now, compaction.members),
                 needs.fixed_bytes,
