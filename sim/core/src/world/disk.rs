@@ -670,6 +670,12 @@ impl Disk {
         })
     }
 
+    /// Returns whether the operation with this `ticket` asks for the length of a file.
+    pub fn measures_file(&self, ticket: Ticket) -> bool {
+        let mut operations = self.in_flight.iter();
+        operations.any(|it| it.ticket == ticket && matches!(it.op, DiskOp::Length(_)))
+    }
+
     /// Returns whether `changes` lie within the space that `file` has reserved.
     fn is_reserved(&self, file: Option<FileId>, changes: &SyncSet) -> bool {
         let reserved = file.map_or(0, |file| self.file(file).reserved_sectors());

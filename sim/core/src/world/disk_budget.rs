@@ -3,6 +3,8 @@
 //! The engine names the budget for the data that the plan can store. It must keep to that budget, so every
 //! `NoSpace` error that no fault injects fails the run.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::ids::Node;
 use synod_adapter::internal::DiskBudget;
 use synod_adapter::process::{Setup, Subject};
@@ -11,12 +13,28 @@ use synod_scenario::plan::Plan;
 use super::drawn_limits::data_bound;
 
 /// The results of the `disk-budget` check.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BudgetCheck {
     /// The number of operations that have completed on a disk of exactly the budget.
     pub checked: u64,
     /// The first operation for which such a disk had no space: its replica and its kind.
     pub first: Option<(Node, &'static str)>,
+    /// The boots that have failed to get the length of a file, and whether they were excused for it.
+    unmeasured: BTreeMap<(Node, u32), bool>,
+}
+
+impl BudgetCheck {
+    pub fn on_length_failed(&mut self, node: Node, boot: u32) {
+        self.unmeasured.entry((node, boot)).or_default();
+    }
+
+    /// Notes a lack of space. A boot that must go on while its disk hides the length of a file cannot know what it takes.
+    pub fn on_no_space(&mut self, boot: (Node, u32), operation: &'static str, reads_fail: bool) {
+        match self.unmeasured.get_mut(&boot) {
+            Some(is_excused) if *is_excused || reads_fail => *is_excused = true,
+            _ => _ = self.first.get_or_insert((boot.0, operation)),
+        }
+    }
 }
 
 /// Returns the budget of each replica, if the plan asks for one and the engine has one. It is at most

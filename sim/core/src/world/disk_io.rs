@@ -124,6 +124,9 @@ impl DiskIo<'_, '_> {
         let has_budget = self.config.disk_budget.is_some()
             && fate == DeviceOutcome::Ok
             && !machine.disk.is_reduced();
+        if fate != DeviceOutcome::Ok && machine.disk.measures_file(op.ticket) {
+            self.storage_checks.budget.on_length_failed(node, op.boot);
+        }
         let choices = &mut *self.ctx.choices;
         if fate == DeviceOutcome::Ok && machine.disk.may_lack_space(op.ticket) {
             choices.about(DecisionTarget::Disk(node.0.into()));
@@ -137,7 +140,8 @@ impl DiskIo<'_, '_> {
             let check = &mut self.storage_checks.budget;
             check.checked += 1;
             if completion.result == Err(DiskError::NoSpace) {
-                check.first.get_or_insert((node, op.kind.name()));
+                let reads_fail = !machine.io.faults.read.is_empty();
+                check.on_no_space((node, op.boot), op.kind.name(), reads_fail);
             }
         }
         let content = match &completion.result {
