@@ -156,8 +156,8 @@ struct Tuning {
     snapshot_slots: u64,
     /// Take a snapshot after this many bytes of commands; 0 turns this trigger off [default: 64 MiB, or
     /// 1/32 of the memory that the process may use if that is less]
-    #[arg(long, value_name = "N")]
-    snapshot_bytes: Option<u64>,
+    #[arg(long, value_name = "SIZE")]
+    snapshot_bytes: Option<ByteSize>,
     /// The length of a log segment, for tests. A command must fit in half of it
     #[arg(long, hide = true)]
     segment_bytes: Option<u32>,
@@ -307,7 +307,7 @@ impl Tuning {
         config.snapshot_slots = self.snapshot_slots;
         config.snapshot_bytes = self
             .snapshot_bytes
-            .unwrap_or_else(memory::default_snapshot_bytes);
+            .map_or_else(memory::default_snapshot_bytes, |it| it.as_u64());
         config.segment_bytes = self.segment_bytes.unwrap_or(config.segment_bytes);
         config.batch_bytes = config.batch_bytes.min(config.segment_bytes / 2);
         builder.options.lease = self.lease;

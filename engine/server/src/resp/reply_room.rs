@@ -14,8 +14,8 @@ use crate::store::{Operation, REPLY_TOO_LONG, limited_read};
 
 /// The limits with which a read runs in turn: for a pipeline of small values, for a pipeline, and for any reply.
 const READ_LIMITS: [u32; 3] = [288 << 10, 1536 << 10, 9472 << 10];
-/// The room of all large replies.
-const LARGE_BYTES: usize = 64 << 20;
+/// The room of all large replies. Each is copied several times on its way to the outbox.
+const LARGE_BYTES: usize = 32 << 20;
 /// The number of writes with values that may run, or wait for their clients. Each counts as one pipeline's reply.
 const WRITES: usize = 128;
 /// The longest wait for room, as for any call.

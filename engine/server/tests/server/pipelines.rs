@@ -91,7 +91,7 @@ fn clients_that_do_not_read_large_replies_take_bounded_memory() {
             .write_all(b"MGET v v v v v v v v\r\nQUIT\r\n")
             .unwrap();
     }
-    // A dev build can take longer than a call's timeout to encode the 320 MiB that have room.
+    // A dev build can take longer than a call's timeout to encode the 288 MiB that have room.
     let mut lengths = (0..10).map(|_| resp(&server.report, "STRLEN v"));
     let length = lengths.find(|it| !it.starts_with("-TRYAGAIN"));
     assert_eq!(length.as_deref(), Some(":1000000"));
