@@ -76,6 +76,11 @@ fn a_pipeline_beyond_the_limit_gets_an_error_for_each_command_that_did_not_run()
 fn clients_that_do_not_read_large_replies_take_bounded_memory() {
     let root = format_cluster(1);
     let server = Server::start(root.path(), "r1", "");
+    // A port limits replies once it knows that the new cluster has raised its versions. The first command waits for
+    // the raise, and the second for the port.
+    for key in ["a", "b"] {
+        assert_eq!(resp(&server.report, &format!("MSETNX {key} 1")), ":1");
+    }
     let mut stream = connect(&server.report["resp"]);
     let value = "v".repeat(1_000_000);
     write!(
@@ -91,10 +96,7 @@ fn clients_that_do_not_read_large_replies_take_bounded_memory() {
             .write_all(b"MGET v v v v v v v v\r\nQUIT\r\n")
             .unwrap();
     }
-    // A dev build can take longer than a call's timeout to encode the 288 MiB that have room.
-    let mut lengths = (0..10).map(|_| resp(&server.report, "STRLEN v"));
-    let length = lengths.find(|it| !it.starts_with("-TRYAGAIN"));
-    assert_eq!(length.as_deref(), Some(":1000000"));
+    assert_eq!(resp(&server.report, "STRLEN v"), ":1000000");
     let readers = streams.into_iter().map(|stream| {
         std::thread::spawn(move || {
             let (mut reader, mut first) = (BufReader::new(stream), String::new());
