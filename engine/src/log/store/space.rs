@@ -17,6 +17,10 @@ use crate::time::{Mono, Span};
 /// How long a node offers a room again that it has given up.
 /// Fixed: it only has to outlast one commit.
 const RECENT: Span = Span::from_millis(2000);
+/// How often the disk is measured again at one instant. A measurement can change the capacity that the node holds,
+/// which calls for another.
+/// Fixed: it only has to end a step.
+const MAX_REPETITIONS: u32 = 32;
 
 /// The capacity that a store aims at, and what its disk offers.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +32,8 @@ pub(super) struct Space {
     recent_room: (u64, Mono),
     /// When the disk is measured again.
     measure_at: Mono,
+    /// The further measurements at the time of the last one.
+    repetitions: u32,
     /// The capacity that the node held at the last measurement, and whether the disk had refused space.
     measured: (Capacity, bool),
     is_snapshot_due: bool,
@@ -112,10 +118,10 @@ impl OpenStore {
     ) -> Option<StoreEvent> {
         let (pool, needs) = (disk.pool()?, self.log.needs(disk));
         let measured = (self.space.report.offer.held, pool.is_refused());
-        // A measurement can change the capacity that the node holds, so a step has only one.
-        let is_outdated =
-            self.space.measured != measured && self.space.measure_at != now + MAX_DELAY;
-        if now >= self.space.measure_at || is_outdated {
+        let is_repeated = self.space.measure_at == now + MAX_DELAY;
+        let may_repeat = !is_repeated || self.space.repetitions < MAX_REPETITIONS;
+        if now >= self.space.measure_at || (self.space.measured != measured && may_repeat) {
+            self.space.repetitions = (self.space.repetitions + 1) * u32::from(is_repeated);
             (self.space).measure(
                 (now, compaction.members),
                 needs.fixed_bytes,
