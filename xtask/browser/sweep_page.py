@@ -141,4 +141,6 @@ def check_page(page: Page, folder: Path, verdict: str) -> None:
     if summary["failures"]:
         page.get_by_text("Report of the shrunk run").first.click()
         page.locator("body[data-ready=yes]").wait_for(state="attached")
-        require("the report of the shrunk run", page.url.endswith("/shrunk.html"), True)
+        # The report soon adds its view to the address.
+        name = page.url.partition("#")[0].rpartition("/")[2]
+        require("the report of the shrunk run", name, "shrunk.html")
