@@ -47,6 +47,8 @@ pub(crate) struct PoolFile {
     pub content: OldContent,
     /// Whether the file is removed in place of being reused.
     is_discarded: bool,
+    /// Whether the file counts as empty, because its length was unreadable.
+    is_unmeasured: bool,
     state: FileState,
     /// The use for which a free file is kept. Without one, it is a surplus.
     goal: Option<Goal>,
@@ -356,7 +358,7 @@ impl FilePool {
             Err(DiskError::Io) if !(is_needed && self.unmeasured.iter().any(is_hopeless)) => {
                 return self.resizing.back_off(now);
             }
-            _ => found.is_discarded = true,
+            _ => (found.is_discarded, found.is_unmeasured) = (true, *result == Err(DiskError::Io)),
         }
         if is_free(file) {
             let class = FileClass::ALL[number_of(file) as usize % FileClass::ALL.len()];
@@ -382,7 +384,17 @@ impl FilePool {
         let (_, watched) = self.running.swap_remove(at);
         self.has_lacked_space |= *result == Err(DiskError::NoSpace);
         match watched {
-            Watched::Access(_) if result.is_ok() => return false,
+            Watched::Access(name) if result.is_ok() => {
+                // A boot that has waited for an unreadable file now learns its length, before any file grows.
+                let file = self.goals.is_none().then(|| self.files.get_mut(&name));
+                if !file
+                    .flatten()
+                    .is_some_and(|it| std::mem::take(&mut it.is_unmeasured))
+                {
+                    return false;
+                }
+                self.unmeasured.push((name, 0));
+            }
             Watched::Sync(name) if result.is_ok() => match self.files.get_mut(&name) {
                 // A snapshot in the format of cluster version 3 is cut to its length, but keeps its share.
                 Some(it)
