@@ -343,13 +343,12 @@ impl OpenStore {
             disk.remove(first);
             return Step::Wait;
         }
-        // Deletions may have made the state smaller than the snapshot that does not fit.
+        // Deletions or a measurement may have made the state smaller than the snapshot that does not fit.
         let length = snapshot_length(compaction.state_bytes);
         let fits = disk.pool().is_some_and(|it| it.offers_snapshot(length));
-        match fits
-            && compaction.is_possible
-            && self.snapshots.pending_below() != Some(compaction.applied_below)
-        {
+        let has_changed = self.snapshots.pending_below() != Some(compaction.applied_below)
+            || self.snapshots.waiting_length() > Some(compaction.state_bytes);
+        match fits && compaction.is_possible && has_changed {
             true => Step::Snapshot,
             false => Step::None,
         }
