@@ -172,9 +172,12 @@ impl LogWriter {
         let lengths = disk
             .pool()
             .map_or(&[u64::MAX; 4][..], |it| it.log_lengths());
-        let [longest, second, _, _, ..] = *lengths else {
+        // Boots may have taken a file for a copy and one for an empty segment, which only this compaction releases.
+        let spare_files = if self.is_blocked { 1 } else { 2 };
+        let ([longest, second, ..], true) = (lengths, lengths.len() >= 2 + spare_files) else {
             return false;
         };
+        let (longest, second) = (*longest, *second);
         let state = Some((self.logged_bytes, longest));
         if self.last_copy == state || segment_length(self.open.bytes()) > second {
             return false;
