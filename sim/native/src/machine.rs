@@ -21,6 +21,7 @@ use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{self, Role, ServerLog};
 use crate::startup::Startup;
 use crate::step::{MachineInput, Response, Stimulus};
+use crate::stop::StopRequest;
 use crate::{blame, exit_report, frames, setup};
 
 /// The monotonic clock when a server starts. Programs subtract timeouts from it.
@@ -64,7 +65,7 @@ pub(crate) struct Machine {
     deadline: Option<u64>,
     is_ready: bool,
     /// Whether the server was asked to stop.
-    is_stopping: bool,
+    stop: Option<StopRequest>,
 }
 
 impl Machine {
@@ -99,7 +100,7 @@ impl Machine {
             clock_speed: placeholders.clock_speed(),
             deadline: None,
             is_ready: false,
-            is_stopping: false,
+            stop: None,
         })
     }
 
@@ -247,7 +248,7 @@ impl Machine {
                     self.response.has_exited = true;
                     return Ok(());
                 };
-                self.is_stopping = true;
+                self.stop = Some(StopRequest::new(kernel, process));
                 self.server.file.stop.send_signal(kernel, process);
                 self.commands.start_stop(kernel, replica, out)?;
             }
@@ -300,7 +301,9 @@ impl Machine {
         {
             self.on_server_output(b"\n", now, out);
             self.assertions.finish(&mut self.response.observations);
-            if self.is_stopping && self.server.file.stop.is_clean(exit, &self.log) {
+            let exit = (self.stop).map_or(exit, |it| it.outcome(&self.kernel, process, exit));
+            if self.stop.is_some() && self.server.file.stop.is_clean(exit, &self.log) {
+                out.push(Output::Note(format!("(synod) the server {exit}")));
                 self.response.has_exited = true;
                 return Ok(());
             }

@@ -22,6 +22,36 @@ pub(crate) struct StopRules {
     statuses: Option<Vec<u8>>,
 }
 
+/// A request to stop that a server has got.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StopRequest {
+    time: u64,
+    /// Whether the server had child processes, as a wrapper script has.
+    has_children: bool,
+}
+
+impl StopRequest {
+    pub fn new(kernel: &Kernel, process: ProcessId) -> Self {
+        Self {
+            time: kernel.now(),
+            has_children: !children_of(kernel, process).is_empty(),
+        }
+    }
+
+    /// Returns how the server has ended, now that `process` has had this `exit`. A wrapper may hide a crash.
+    pub fn outcome(self, kernel: &Kernel, process: ProcessId, exit: Exit) -> Exit {
+        let crash = kernel.crashes.first(process, self.time);
+        let crash = crash.filter(|_| self.has_children);
+        crash.map_or(exit, |it| Exit::Signal(it.signal as i32))
+    }
+}
+
+fn children_of(kernel: &Kernel, process: ProcessId) -> Vec<ProcessId> {
+    let all = kernel.tasks.processes.iter();
+    let children = all.filter(|(_, it)| it.parent == Some(process) && it.exit.is_none());
+    children.map(|(id, _)| *id).collect()
+}
+
 impl StopRules {
     fn signal(&self) -> Option<i32> {
         let default = self.command.is_none().then_some(libc::SIGTERM);
@@ -31,9 +61,7 @@ impl StopRules {
     /// Sends the signal to `process`. If that would only end a wrapper, its children get the signal instead.
     pub fn send_signal(&self, kernel: &mut Kernel, process: ProcessId) {
         let Some(signal) = self.signal() else { return };
-        let all = kernel.tasks.processes.iter();
-        let children = all.filter(|(_, it)| it.parent == Some(process) && it.exit.is_none());
-        let children = Vec::from_iter(children.map(|(id, _)| *id));
+        let children = children_of(kernel, process);
         let action = kernel.tasks[process].actions.get(&signal);
         if children.is_empty() || action.is_some_and(|it| it.handler != libc::SIG_DFL as u64) {
             return kernel.signal(process, signal);

@@ -17,6 +17,7 @@ synod_check::reasons! {
         "{node} halted, but it can recover from the corruption on its disk: {reason}";
     false_corruption(node: Replica, reason: Cause) =
         "{node} reported corruption, but its disk has no injected corruption: {reason}";
+    halt_in_stop(node: Replica, reason: Cause) = "{node} was asked to stop, but did not exit cleanly: {reason}";
     halt_without_fault(node: Replica, reason: Cause) =
         "{node} halted, but no injected fault explains the halt: {reason}";
 }
@@ -81,6 +82,8 @@ impl RunRules {
             halt_despite_copy(*node, text)
         } else if halt.damaged {
             false_corruption(*node, text)
+        } else if halt.was_stopping {
+            halt_in_stop(*node, text)
         } else {
             halt_without_fault(*node, text)
         };

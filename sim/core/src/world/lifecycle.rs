@@ -200,8 +200,9 @@ impl<'o> Lifecycle<'_, 'o> {
             }
             None => {
                 let exit = self.trackers.observations.exits.get(&node);
+                let was_stopping = self.machines[node].stopping.is_some();
                 self.storage_checks
-                    .check_unforced_halt(node, reason, damaged, exit);
+                    .check_unforced_halt(node, reason, damaged, exit, was_stopping);
             }
         }
     }

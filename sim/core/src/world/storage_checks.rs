@@ -27,6 +27,8 @@ pub struct UnexplainedHalt {
     pub damaged: bool,
     /// The exit of the replica's server, if that is the halt.
     pub exit: Option<ExitReport>,
+    /// Whether the replica had been asked to stop.
+    pub was_stopping: bool,
 }
 
 impl UnexplainedHalt {
@@ -105,9 +107,11 @@ impl StorageChecks {
         reason: &str,
         damaged: bool,
         exit: Option<&ExitReport>,
+        was_stopping: bool,
     ) {
-        if damaged || !self.injected.io_kept_failing(node) {
-            self.record_unexplained(node, reason, damaged, exit);
+        if self.unexplained_halt.is_none() && (damaged || !self.injected.io_kept_failing(node)) {
+            self.record_unexplained(node, reason, damaged, exit)
+                .was_stopping = was_stopping;
         }
     }
 
@@ -139,14 +143,15 @@ impl StorageChecks {
         reason: &str,
         damaged: bool,
         exit: Option<&ExitReport>,
-    ) {
+    ) -> &mut UnexplainedHalt {
         self.unexplained_halt
             .get_or_insert_with(|| UnexplainedHalt {
                 node,
                 reason: reason.to_owned(),
                 damaged,
                 exit: exit.cloned(),
-            });
+                was_stopping: false,
+            })
     }
 
     /// Looks for a file on the disk of `node` that its process does not know. Does nothing unless
