@@ -15,7 +15,7 @@ use synod_check::checkers::filter::{
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
 use synod_reports::record::{RunRecord, Verdict};
-use synod_reports::warnings::IGNORED_ACKS;
+use synod_reports::warnings::{IGNORED_ACKS, MISSED_GRACE};
 use synod_scenario::default_suite::SERVER_TRIAL;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
@@ -152,6 +152,7 @@ impl Trial<'_> {
         self.check_file(&report, &record, warnings)?;
         if self.named.is_none() {
             self.check_server()?;
+            self.check_stop(&script, warnings)?;
         }
         let Some(failure) = record.message.clone() else {
             return Ok(());
@@ -269,6 +270,26 @@ impl Trial<'_> {
             section("The first requests and replies", &report.exchanges),
             self.replay(),
         )))
+    }
+
+    /// Warns if the server does not stop when it is asked to. The default suite heals before a grace period ends.
+    fn check_stop(
+        &self,
+        script: &Script<'_>,
+        warnings: &mut BTreeSet<String>,
+    ) -> Result<(), CommandError> {
+        if !self.subject.tolerates("stop") {
+            return Ok(());
+        }
+        let spec = self.spec(&script.stop_text(self.base), &[EXPECTATION])?;
+        let (report, record) = self.observe(&spec)?;
+        if record.milestones.contains_key(MISSED_GRACE) {
+            let message = "r1 was asked to stop, but still ran at the end of its grace period, so no run tests a \
+                           clean stop; check `[stop]`";
+            warnings.insert(message.to_owned());
+            warnings.extend(report.warnings);
+        }
+        Ok(())
     }
 
     /// Fails if one client finds a violation or a stall.

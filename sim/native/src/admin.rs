@@ -225,8 +225,8 @@ impl AdminCommands {
                     ("maintenance.", Some(Observation::Maintained(fault)))
                 }
                 Purpose::Recovery => ("operator.", None),
-                // A server may exit before it has answered. A command that fails shows as a missed grace period.
-                Purpose::Stop => continue,
+                // A server may exit before it has answered, so a failure matters only after a missed grace period.
+                Purpose::Stop => ("", None),
                 Purpose::Digest(output) => (
                     "",
                     Some(Observation::LocalState(

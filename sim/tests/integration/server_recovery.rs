@@ -321,14 +321,19 @@ fn a_stop_tells_a_clean_exit_from_a_crash_and_from_a_hang() {
     for (serves, keys, status, expected) in [
         ("1".to_owned(), "", 0, "r1 exits"),
         (on("TERM", "exit 0"), "", 0, "r1 exits"),
-        (on("TERM", "exit 1"), "", 0, "r1 exits"),
+        (on("TERM", "exit 1"), "", 0, "exited with status 1"),
         (
             on("TERM", "exit 1"),
             "stop.statuses = []",
             1,
             "exited with status 1",
         ),
-        (on("TERM", "exit 3"), "", 1, "exited with status 3"),
+        (
+            on("TERM", "exit 3"),
+            "",
+            1,
+            "did not exit cleanly: the server exited with status 3",
+        ),
         (on("TERM", "exit 3"), "stop.statuses = [3]", 0, "r1 exits"),
         (on("TERM", "kill ABRT => $$"), "", 1, "died of SIGABRT"),
         (
@@ -359,11 +364,31 @@ fn a_stop_tells_a_clean_exit_from_a_crash_and_from_a_hang() {
 #[test]
 fn a_stop_reaches_the_server_behind_a_wrapper_script() {
     let stop = "step = [{ at = '300ms', stop = 'r1' }]";
-    let serves = "do { $SIG{TERM} = sub { warn qq(bye\\n); exit }; 1 }";
-    let folder = server(serves, "tolerates = ['kill']", stop);
-    let path = folder.path().join("run.sh");
-    let script = fs::read_to_string(&path).unwrap().replace("exec ", "");
-    fs::write(path, script + "\necho ended >&2").unwrap();
-    let log = replay(&folder, "--only unexplained-halt", 0);
-    assert_has(&log, &["logs: bye", "logs: ended", "r1 exits"]);
+    for (action, status, expected) in [
+        ("exit", 0, "r1 exits"),
+        ("kill SEGV => $$", 1, "died of SIGSEGV"),
+    ] {
+        let serves = format!("do {{ $SIG{{TERM}} = sub {{ warn qq(bye\\n); {action} }}; 1 }}");
+        let folder = server(&serves, "tolerates = ['kill']", stop);
+        let path = folder.path().join("run.sh");
+        let script = fs::read_to_string(&path).unwrap().replace("exec ", "");
+        fs::write(path, script + "\necho ended >&2").unwrap();
+        let log = replay(&folder, "--only unexplained-halt", status);
+        assert_has(&log, &["logs: bye", "logs: ended", expected]);
+    }
+}
+
+#[test]
+fn the_trial_warns_of_a_server_that_does_not_stop() {
+    for (keys, warns) in [
+        ("", false),
+        ("stop.command = \"sh -c 'echo denied; exit 2'\"", true),
+    ] {
+        let folder = server("1", &format!("tolerates = ['kill']\n{keys}"), "");
+        let command = "--server server.toml sweep --seeds 0..1 --shrink 0 --only unexplained-halt";
+        let output = run(folder.path(), command).stderr;
+        for part in ["no run tests a clean stop", "denied"] {
+            assert_eq!(output.contains(part), warns, "{output}");
+        }
+    }
 }

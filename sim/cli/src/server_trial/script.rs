@@ -35,6 +35,22 @@ impl Script<'_> {
             );
         }
         steps.extend(self.commands());
+        self.with_steps(base, &steps)
+    }
+
+    /// Returns the scenario `base` with one clean stop in place of its layers.
+    pub fn stop_text(&self, base: &str) -> String {
+        let within = 30 * self.subject.patience();
+        let steps = [
+            format!("expect = {{ operations = 1, within = '{within}s' }}"),
+            "hold = '0s'\nstop = 'r1'".to_owned(),
+            format!("expect = {{ ready = 'r1', within = '{within}s' }}"),
+        ];
+        self.with_steps(base, &steps)
+    }
+
+    fn with_steps(&self, base: &str, steps: &[String]) -> String {
+        let patience = self.subject.patience();
         let steps = String::from_iter(steps.iter().map(|step| format!("[[step]]\n{step}\n")));
         let base = base.split("[[layer]]").next().unwrap_or(base);
         let workload = format!("[workload]\nrequest-timeout = '{}s'", 3 * patience);
