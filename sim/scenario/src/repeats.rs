@@ -100,6 +100,14 @@ fn unroll_step<'i>(mut step: Toml<'i>, keys: &mut usize) -> Result<Unrolled<'i>,
         let title = format!("this repetition has {length} steps");
         return Err(Problem::at(place, title, "too many", help));
     }
+    let (has, steps) = (|index, key| inner(index, key).is_some(), 0..body.len());
+    let never_waits =
+        after.is_none() && (steps.clone()).all(|index| has(index, "hold") && !has(index, "after"));
+    if never_waits && length > steps.len() {
+        let title = "all rounds of this step would start at once";
+        let help = "a script does not wait for `hold`: add `after`, or a group of `steps` with a `sleep` or an `expect`";
+        return Err(Problem::at(place, title, "nothing waits", help));
+    }
     *keys += 1;
     let mut all = Unrolled::new();
     for round in 0..count.max() {

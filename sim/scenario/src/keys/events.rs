@@ -13,11 +13,11 @@ pub static STEP: Table = Table::new("a key of `[[step]]`", concat_keys![STEP_KEY
 
 const STEP_KEYS: &[Key] = keys! {
     /// The earliest start of the step, counted from the start of the run. The step still waits for
-    /// the previous step. Cannot be combined with `after`.
+    /// the previous step. Only a step that repeats can also have `after`.
     "at": TIME;
 
-    /// The delay between the completion of the previous step and the start of this step. Cannot be
-    /// combined with `at`.
+    /// The delay between the completion of the previous step and the start of this step. Only a step
+    /// that repeats can also have `at`.
     ///
     /// Default: no delay
     "after": TIME;
@@ -35,7 +35,7 @@ const STEP_KEYS: &[Key] = keys! {
     "repeat": COUNT;
 
     /// Runs the step or the group once for each of these replicas, in turn: `"all"` or a list of names. In its
-    /// values, `"each"` stands for the current replica.
+    /// values, `"each"` stands for the current replica, but `"others"` still refers to the leader. Only a script has this key.
     ///
     /// Default: the step runs once
     "each": ValueKind::Replicas;

@@ -66,6 +66,11 @@ fn each_mistake_is_reported_once() {
             "repeat = 2\nsteps = [{ at = '1s', kill = 'r1' }]",
             "one `at`",
         ),
+        ("repeat = 2\nhold = '1s'\nkill = 'r1'", "start at once"),
+        (
+            "each = 'all'\nsteps = [{ hold = '1s', stop = 'each' }]",
+            "start at once",
+        ),
         ("steps = []", "at least one step"),
         (
             "hold = '1s'\nsteps = [{ kill = 'r1' }]",
