@@ -118,6 +118,8 @@ struct PendingSnapshot {
     step: WriteStep,
     /// The expected length of the state. An attempt waits for a file that holds that much.
     length: u64,
+    /// Whether the state has turned out to be larger than its estimate.
+    has_overflowed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -139,6 +141,7 @@ impl PendingSnapshot {
             groups: 0,
             step,
             length,
+            has_overflowed: false,
         }
     }
 
@@ -217,7 +220,8 @@ impl SnapshotFiles {
         if !fits {
             // The state is larger than expected.
             let (below, rest) = (work.below, last.map_or(end / 2, |_| 0));
-            return self.begin(below, end + rest, disk, &mut ());
+            self.begin(below, end + rest, disk, &mut ());
+            return (self.pending.iter_mut()).for_each(|it| it.has_overflowed = true);
         }
         (work.groups, self.number) = (group + 1, number + 1);
         let complete = last.map(|(id, base)| SnapshotFile { number, base, id });
@@ -425,6 +429,11 @@ impl SnapshotFiles {
     pub(crate) fn waiting_length(&self) -> Option<u64> {
         let work = self.pending.as_ref().filter(|work| work.groups == 0);
         work.map(|work| work.length)
+    }
+
+    /// Whether the snapshot in progress has started from an estimate above `state_bytes`.
+    pub(crate) fn overestimates(&self, state_bytes: u64) -> bool {
+        (self.pending.as_ref()).is_some_and(|it| !it.has_overflowed && it.length > state_bytes)
     }
 
     /// Whether a snapshot waits for a file that the pool does not have.

@@ -347,7 +347,7 @@ impl OpenStore {
         let length = snapshot_length(compaction.state_bytes);
         let fits = disk.pool().is_some_and(|it| it.offers_snapshot(length));
         let has_changed = self.snapshots.pending_below() != Some(compaction.applied_below)
-            || self.snapshots.waiting_length() > Some(compaction.state_bytes);
+            || self.snapshots.overestimates(compaction.state_bytes);
         match fits && compaction.is_possible && has_changed {
             true => Step::Snapshot,
             false => Step::None,
