@@ -187,6 +187,9 @@ impl FilePool {
             let complete = self.free_files().map(|it| it.1).filter(is_complete);
             let mut kept = 0..complete.count().max(1);
             required.retain(|it| !is_snapshot(it) || kept.next().is_some());
+            // So does a ring, the only log with one free file.
+            let mut rings = 0..1;
+            required.retain(|it| is_snapshot(it) || goals.kept > 1 || rings.next().is_some());
         }
         let (mut spare_bytes, mut counted) = (
             goals.share_bytes.saturating_sub(required_bytes),
