@@ -159,6 +159,15 @@ impl Reservation {
         );
         if both.room() > supply.room.max(self.room()) && common != self.capacity() {
             (next.snapshot_bytes, next.window_bytes) = (common.snapshot_bytes, common.window_bytes);
+            // After less than a step, the room would still count as reached, and the window could never rise.
+            if common.snapshot_bytes < self.snapshot_bytes {
+                let replies = next.limited_by.map_or(0, |_| next.reply_bytes);
+                let least = (needed + replies).saturating_add(demand.blocked.cost.growth);
+                let lower = self
+                    .snapshot_bytes
+                    .saturating_sub(2 * self.room() / STEP_DIVISOR);
+                next.snapshot_bytes = common.snapshot_bytes.min(lower.max(least));
+            }
         }
         is_due.then_some(next)
     }

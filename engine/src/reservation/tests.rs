@@ -68,6 +68,19 @@ fn reservation_returns_to_a_lowered_budget_once_the_state_is_small() {
 }
 
 #[test]
+fn a_window_that_lacks_one_byte_rises_in_a_few_steps() {
+    let full = Reservation {
+        snapshot_bytes: 36_004,
+        window_bytes: 36_068,
+        ceiling: 180_276,
+        ..Reservation::default()
+    };
+    let mut demand = demand(16_979, 161, 36_069, false);
+    demand.blocked.cost.growth = 1564;
+    assert!(settled(full, &demand, full.room()).admits_blocked(&demand));
+}
+
+#[test]
 fn a_later_leader_learns_that_the_disks_have_space_again() {
     let demand = demand(MIB, 0, 100, false);
     let tight = settled(Reservation::default(), &demand, 64 * MIB);
