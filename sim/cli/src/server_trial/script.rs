@@ -41,10 +41,12 @@ impl Script<'_> {
     /// Returns the scenario `base` with one clean stop in place of its layers.
     pub fn stop_text(&self, base: &str) -> String {
         let within = 30 * self.subject.patience();
+        let ready = format!("expect = {{ ready = 'r1', within = '{within}s' }}");
         let steps = [
             format!("expect = {{ operations = 1, within = '{within}s' }}"),
+            ready.clone(),
             "hold = '0s'\nstop = 'r1'".to_owned(),
-            format!("expect = {{ ready = 'r1', within = '{within}s' }}"),
+            ready,
         ];
         self.with_steps(base, &steps)
     }
