@@ -42,7 +42,7 @@ impl<'a> RecoveryFork<'a> {
             |sim: &DynSimulation<'_>| sim.cluster.ctx.counters.effects[Effect::DiskFull as usize];
         let (mut end, earlier_space_errors) = (sim.cluster.ctx.now + within, space_errors(sim));
         // Messages that were sent before the fork can keep a dead leader in office until they have arrived.
-        end = end + sim.cluster.inspector().link_backlog().unwrap_or(Span(0));
+        end += sim.cluster.inspector().link_backlog().unwrap_or(Span(0));
         let mut acknowledged = sim.cluster.clients.acknowledged;
 
         let (mut has_written, mut next_write) = (false, sim.cluster.ctx.now);
