@@ -287,10 +287,7 @@ pub(crate) fn run(
         }
         print_stderr(&match &arguments.out {
             Some(out) => format!("View: {}", out.join(HTML_REPORT_FILE).display()),
-            None => format!(
-                "View: {} trace {named} --as html --out {HTML_REPORT_FILE}",
-                own_command()
-            ),
+            None => format!("Draw with: {} replay {named} --out run", own_command()),
         });
     }
     Ok(exit_status(&replayed, &arguments.run))
