@@ -41,6 +41,7 @@ impl FileName {
 
     /// Returns the name's bytes, which are ASCII.
     #[must_use]
+    #[inline]
     pub fn as_bytes(&self) -> &[u8] {
         let bytes = self.0.as_flattened();
         &bytes[..usize::from(bytes[23])]

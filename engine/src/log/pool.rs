@@ -11,6 +11,7 @@ mod resizing;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use self::file_table::FileTable;
+use self::goals::Pairs;
 pub(crate) use self::goals::{FileClass, Goal, GoalList, Goals};
 use self::resizing::{ResizeStep, Resizing};
 use crate::budget::file_bytes;
@@ -287,9 +288,10 @@ impl FilePool {
                 for (id, file) in std::mem::take(&mut self.early_removals) {
                     self.submit(id, DiskOp::Remove(file), out);
                 }
-                let missing = self.assign_goals();
+                let mut assigned = Pairs::new();
+                self.assign_goals(&mut assigned);
                 if !self.serve_order(false, out) {
-                    self.resize_free_files(&missing, out);
+                    self.resize_free_files(&assigned, out);
                     self.serve_order(self.is_settled(), out);
                 }
             }

@@ -12,7 +12,8 @@ pub(super) struct Entry {
     pub file: PoolFile,
 }
 
-/// Invariant: both arrays are sorted by name.
+/// Invariant: both arrays are sorted by the length of the name, and then by name. A new free file has the
+/// highest number, so its addition changes no index.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FileTable {
     used: Vec<Entry>,
@@ -20,7 +21,10 @@ pub(super) struct FileTable {
 }
 
 fn search(entries: &[Entry], name: FileName) -> Result<usize, usize> {
-    entries.binary_search_by_key(&name, |it| it.name)
+    let key = |name: FileName| (name.as_bytes().len(), name);
+    // Equality is cheaper than order, and most searches are for one of the newest files.
+    let found = entries.iter().rposition(|it| it.name == name);
+    found.ok_or_else(|| entries.partition_point(|it| key(it.name) < key(name)))
 }
 
 impl FileTable {

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use smallvec::SmallVec;
 use synod_port::files::FileName;
 
+use super::file_table::Entry;
 use super::{FilePool, FileState, OldContent, PoolFile};
 use crate::budget::{BLOCK_BYTES, file_bytes};
 use crate::log::snapshot_files;
@@ -50,8 +51,8 @@ pub(crate) struct Goal {
 
 /// The pool plans again after most disk operations, so its lists do not allocate.
 pub(crate) type GoalList = SmallVec<Goal, 16>;
-/// Goals with the free files that they get.
-type Pairs<File> = SmallVec<(Goal, Option<File>), 24>;
+/// Goals, each with the index of the free file that it gets.
+pub(super) type Pairs = SmallVec<(Goal, Option<usize>), 24>;
 /// The length of each free file that has no goal yet, and its index in the table.
 type Unassigned = SmallVec<(u64, usize), 32>;
 
@@ -79,10 +80,10 @@ impl FilePool {
         unmet.sort_by_key(|it| Reverse(it.length));
         let mut taken = FileClass::ALL.map(|_| 0);
         unmet.retain(|goal| {
-            let own = (self.files.used().iter()).filter(|it| it.class == Some(goal.class));
-            let mut fitting = own.filter(|it| it.file.extent >= goal.length);
+            let fits =
+                |it: &&Entry| (it.class == Some(goal.class)) & (it.file.extent >= goal.length);
             // Each file that a longer goal has taken fits this goal too.
-            let is_met = fitting.nth(taken[goal.class as usize]).is_some();
+            let is_met = self.files.used().iter().filter(fits).count() > taken[goal.class as usize];
             taken[goal.class as usize] += usize::from(is_met);
             !is_met
         });
@@ -119,9 +120,8 @@ impl FilePool {
     pub(crate) fn holds(&self, goals: &[Goal]) -> bool {
         let unmet = self.unmet_by_used(goals);
         unmet.iter().enumerate().all(|(taken, goal)| {
-            let usable = self.free_files().filter(|it| !it.1.is_discarded);
-            let mut fitting = usable.filter(|it| it.1.length >= goal.length);
-            fitting.nth(taken).is_some()
+            let fits = |it: &&Entry| !it.file.is_discarded & (it.file.length >= goal.length);
+            self.files.free().iter().filter(fits).count() > taken
         })
     }
 
@@ -163,11 +163,10 @@ impl FilePool {
             })
     }
 
-    /// Gives each free file a goal, or discards it. Returns the goals with their files, in the order of growth.
-    pub(super) fn assign_goals(&mut self) -> Pairs<FileName> {
+    /// Gives each free file a goal, or discards it. Appends the goals to `assigned`, in the order of growth.
+    pub(super) fn assign_goals(&mut self, assigned: &mut Pairs) {
         let Some(goals) = &self.goals else {
-            self.list_log_lengths();
-            return Pairs::new();
+            return self.list_log_lengths();
         };
         let usable = (self.free_files().enumerate()).filter(|(_, it)| !it.1.is_discarded);
         let mut free: Unassigned = usable.map(|(at, it)| (it.1.length, at)).collect();
@@ -204,10 +203,9 @@ impl FilePool {
             Some(at) => counted.swap_remove(at) != *goal,
             None => fits(goal.length),
         });
-        let mut assigned = Pairs::new();
-        pair_up(&mut required, &mut free, &mut assigned);
+        pair_up(&mut required, &mut free, assigned);
         assigned.sort_by_key(|it| !is_snapshot(&it.0));
-        pair_up(&mut wanted, &mut free, &mut assigned);
+        pair_up(&mut wanted, &mut free, assigned);
 
         // The segments that a compaction releases stay for reuse, up to the size of the log.
         let log = self.files.used().iter();
@@ -226,15 +224,13 @@ impl FilePool {
                 None => file.is_discarded = file.state != FileState::Busy,
             }
         }
-        for &(goal, at) in &assigned {
+        for &(goal, at) in assigned.iter() {
             if let Some(at) = at {
                 self.files.free_mut(at).goal = Some(goal);
             }
         }
         self.required_bytes = required_bytes;
         self.list_log_lengths();
-        let name_at = |at: usize| self.files.free()[at].name;
-        (assigned.iter().map(|(goal, at)| (*goal, at.map(name_at)))).collect()
     }
 
     fn list_log_lengths(&mut self) {
@@ -251,7 +247,7 @@ impl FilePool {
 ///
 /// A goal gets a file of its length, or else the shortest longer one, or else the longest. Longer goals choose first, so
 /// no file is cut that a lower capacity needs.
-fn pair_up(goals: &mut [Goal], free: &mut Unassigned, pairs: &mut Pairs<usize>) {
+fn pair_up(goals: &mut [Goal], free: &mut Unassigned, pairs: &mut Pairs) {
     goals.sort_by_key(|it| it.length);
     let exact = |goal: Goal| {
         let at = free.iter().position(|it| it.0 == goal.length);

@@ -101,7 +101,7 @@ impl FilePool {
     /// Starts the next operation of each free file. The files of `assigned` grow in that order, as far as a configured budget goes.
     pub(super) fn resize_free_files(
         &mut self,
-        assigned: &[(Goal, Option<FileName>)],
+        assigned: &[(Goal, Option<usize>)],
         out: &mut Submitter<'_>,
     ) {
         if self.resizing.is_backing_off() {
@@ -117,10 +117,11 @@ impl FilePool {
                 class,
                 length: goal,
             },
-            name,
+            at,
         ) in assigned
         {
-            let file = name.and_then(|name| self.files.get(name)).copied();
+            let entry = at.map(|at| &self.files.free()[at]);
+            let (name, file) = entry.map(|it| (it.name, it.file)).unzip();
             let taken = file.map_or(0, |it| file_bytes(it.extent));
             let most = left.saturating_add(taken).saturating_sub(file_bytes(0));
             let end = goal.min(most - most % BLOCK_BYTES);

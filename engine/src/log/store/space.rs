@@ -246,7 +246,9 @@ impl OpenStore {
         } else {
             unchanged
         };
-        let found = [goal, unchanged, inputs.required].into_iter().find(holds);
+        let lower = [unchanged, inputs.required].into_iter();
+        let mut candidates = [goal].into_iter().chain(lower.filter(|it| *it != goal));
+        let found = candidates.find(holds);
         self.space.report.offer.held = found.unwrap_or(otherwise);
         Some(())
     }
