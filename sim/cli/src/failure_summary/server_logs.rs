@@ -1,5 +1,7 @@
 //! The log lines of an unmodified server, which reports no other events of its own.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::lines::Entry;
 use super::section;
 
@@ -8,9 +10,18 @@ const SUSPECT_LINES: usize = 12;
 const OTHER_LINES: usize = 4;
 const LINE_CHARACTERS: usize = 220;
 
-/// Returns the last lines of each replica in `log`, in the order of time.
+/// Returns the words of `line` that have no digit, which its repetitions share.
+fn fixed_words(line: &Entry) -> Vec<&str> {
+    let words = line.text.split_whitespace();
+    let fixed = words.filter(|word| !word.contains(|it: char| it.is_ascii_digit()));
+    fixed.collect()
+}
+
+/// Returns the last lines of each replica in `log`, in the order of time. A stalled server repeats a few
+/// lines, which would hide the cause, so only the last repetition is shown.
 pub(super) fn section_of(log: &[Entry], suspect: Option<&str>) -> String {
     let mut shown: Vec<&Entry> = Vec::new();
+    let mut seen: BTreeMap<&str, BTreeSet<Vec<&str>>> = BTreeMap::new();
     for line in log.iter().rev().filter(|line| line.is_note()) {
         let replica = line.actor().unwrap_or_default();
         let limit = if suspect == Some(replica) {
@@ -18,7 +29,8 @@ pub(super) fn section_of(log: &[Entry], suspect: Option<&str>) -> String {
         } else {
             OTHER_LINES
         };
-        if shown.iter().filter(|it| it.involves(replica)).count() < limit {
+        let seen = seen.entry(replica).or_default();
+        if seen.len() < limit && seen.insert(fixed_words(line)) {
             shown.push(line);
         }
     }
@@ -27,7 +39,7 @@ pub(super) fn section_of(log: &[Entry], suspect: Option<&str>) -> String {
         .rev()
         .map(|line| String::from_iter(line.to_string().chars().take(LINE_CHARACTERS)));
     section(
-        "The last log lines of each replica (--kind logs shows all)",
+        "The last log lines of each replica, without repetitions (--kind logs shows all)",
         rows,
     )
 }
