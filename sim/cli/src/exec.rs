@@ -10,6 +10,7 @@ use clap::{ArgMatches, Args};
 use synod_adapter::Subject;
 use synod_external::Engine;
 use synod_sweep::Invocation;
+use synod_sweep::host_files::find_bundle;
 
 use crate::terminal::CommandError;
 use crate::{Command, built_in_servers, host_comparison, server_file, terminal, units};
@@ -55,17 +56,11 @@ impl ExecOptions {
                 "--from-bundle needs --server, because a bundle has no server file",
             ));
         }
-        let reproducer = matches
-            .subcommand()
-            .and_then(|(_, own)| own.try_get_one::<String>("target").ok()?);
-        let beside = reproducer
-            .filter(|it| Path::new(it).is_file())
-            .map(|it| host_comparison::folder_of(it));
         let missing =
             "--from-bundle needs a reproducer file, or a result folder as in --from-bundle=DIR";
         given
             .clone()
-            .or(beside)
+            .or_else(|| reproducer_folder(matches))
             .map(Some)
             .ok_or_else(|| CommandError::usage(missing))
     }
@@ -93,13 +88,29 @@ impl ExecOptions {
                 if needs_trial {
                     server_file::watch_runs(is_quiet);
                 }
-                server_file::install(argument, &file, step_timeout, bundle, needs_trial)
+                let has_unused_bundle = bundle.is_none()
+                    && reproducer_folder(matches).is_some_and(|it| find_bundle(&it).is_some());
+                let installed =
+                    server_file::install(argument, &file, step_timeout, bundle, needs_trial);
+                installed.map_err(|mut error| {
+                    if has_unused_bundle {
+                        error.message += "\nThe reproducer has a bundle of its programs. If you trust it, add --from-bundle.";
+                    }
+                    error
+                })
             }
             (Some(_), Some(_)) => Err(CommandError::usage(
                 "--exec (or SYNOD_EXEC) and --server (or SYNOD_SERVER) cannot be used together",
             )),
         }
     }
+}
+
+/// Returns the folder of the reproducer that the command line names, if it names one.
+fn reproducer_folder(matches: &ArgMatches) -> Option<PathBuf> {
+    let (_, own) = matches.subcommand()?;
+    let target = own.try_get_one::<String>("target").ok()??;
+    (Path::new(target).is_file()).then(|| host_comparison::folder_of(target))
 }
 
 /// Raises the default of `--hang-after`. One boot of a large server takes seconds, and a run can have dozens.

@@ -200,19 +200,15 @@ impl Trial<'_> {
         Ok((report, record.expect("the trial calls its run")))
     }
 
-    fn flags(&self) -> String {
-        flags_for(&Settings {
+    fn replay(&self) -> String {
+        let flags = flags_for(&Settings {
             set: self.set.to_vec(),
             only: self.only.clone(),
             ..Settings::default()
-        })
-    }
-
-    fn replay(&self) -> String {
+        });
         format!(
-            "{} replay {SERVER_TRIAL} --seed 0{} --no-trial",
-            own_command(),
-            self.flags()
+            "{} replay {SERVER_TRIAL} --seed 0{flags} --no-trial",
+            own_command()
         )
     }
 
@@ -325,11 +321,9 @@ impl Trial<'_> {
         Err(CommandError::usage(format!(
             "`{}` {finding} with one client and no faults: {}\n{evidence}\n{causes}\n\
              Show the run with: {replay}\n\
-             Sweep anyway with: {} sweep --no-trial{}",
+             To go on anyway, repeat your command with --no-trial.",
             self.subject.name(),
             failure,
-            own_command(),
-            self.flags(),
         )))
     }
 }

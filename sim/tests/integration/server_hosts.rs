@@ -183,7 +183,11 @@ fn a_bundle_stands_in_for_the_installations_and_has_no_secret() {
     laptop.write("system/bin/env", "#!/bin/sh\necho fresh");
     laptop.run(&replay, 3, &["If you trust its bundle"]);
     fs::remove_dir_all(laptop.path("server")).unwrap();
-    laptop.run(&replay, 2, &["cannot find the program"]);
+    laptop.run(
+        &replay,
+        2,
+        &["cannot find the program", "add --from-bundle"],
+    );
     let replay = replay + " --from-bundle";
     laptop.run(&format!("{replay} --format jsonl"), 1, &["tls.key"]);
     laptop.write("server/bin/demo-server", "#!/bin/false");
