@@ -57,6 +57,11 @@ pub fn with_note(message: String, note: Option<String>) -> String {
     }
 }
 
+/// Returns `message` without the note that [`with_note`] has appended.
+pub fn without_note(message: &str) -> &str {
+    message.split_once(NOTE).map_or(message, |(text, _)| text)
+}
+
 fn hash(check: &str, identity: &str) -> u64 {
     let identity = reworded::released_wording(identity);
     let (text, site) = split_site(&identity);
@@ -102,7 +107,7 @@ pub fn normalise(message: &str) -> String {
     if let Some(rest) = message.strip_prefix(BEYOND_CONTRACT) {
         return format!("{BEYOND_CONTRACT}{}", normalise(rest));
     }
-    let message = message.split_once(NOTE).map_or(message, |(text, _)| text);
+    let message = without_note(message);
     without_values(without_fork(message))
 }
 

@@ -327,7 +327,7 @@ pub fn vacuity(vacuity: &Vacuity) -> String {
             count(vacuity.runs, "run")
         ),
         "operation" => format!(
-            "operation `{}` was invoked in {} {place} and never answered",
+            "operation `{}` was invoked in {} {place} and always failed or timed out",
             vacuity.name,
             count(vacuity.runs, "run")
         ),

@@ -11,6 +11,7 @@ use crate::aliases::{CHECKS, SCENARIOS};
 use crate::baseline::{AbsentFailure, FailureStatus};
 use crate::correlation::FailureCorrelations;
 use crate::fingerprint::SYMPTOM_CAVEAT;
+use crate::fingerprint::without_note;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
 };
@@ -276,7 +277,7 @@ fn title(failure: &Failure, details: &FailureDetails) -> String {
         .flatten()
         .next()
         .unwrap_or(&failure.message);
-    let first = lead.lines().next().unwrap_or_default();
+    let first = without_note(lead).lines().next().unwrap_or_default();
     let check = shortened(CHECKS.shown(&failure.check), CHECK_MAX);
     one_line(&format!("{} ({check})", shortened(first.trim(), TITLE_MAX)))
 }

@@ -55,7 +55,7 @@ fn note(kind: RequestKind, requests: Vec<&Request>) -> String {
         RequestKind::Sometimes => "`sometimes` assertions that never held",
         RequestKind::Always => "`always` assertions that no run reached",
         RequestKind::Check => "checks that had nothing to compare",
-        RequestKind::Operation => "operations that were never answered",
+        RequestKind::Operation => "operations that always failed or timed out",
     };
     format!("{title}: {}", list(requests))
 }

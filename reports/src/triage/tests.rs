@@ -82,6 +82,8 @@ fn a_title_leads_with_the_cause_and_is_one_short_line() {
         title(&failure, &details),
         "r1 lost slot 4 (reference-model)"
     );
+    failure.message = "no answer [note: set `needs`]".into();
+    assert_eq!(title(&failure, &details), "no answer (reference-model)");
     details.anomaly = Some("stale".into());
     assert_eq!(title(&failure, &details), "stale (reference-model)");
     failure.identity.cause = Some("no key".into());

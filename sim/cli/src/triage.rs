@@ -191,10 +191,7 @@ pub(crate) fn issues(
             .unwrap_or(command::BUILT_IN),
         title: &info.title(),
         runs: summary.runs,
-        build: &format!(
-            "synod {}, commit {}, sources {}",
-            info.version, info.commit, info.build
-        ),
+        build: &format!("synod {} (commit {})", info.version, info.commit),
         options: &flags_for(&info.settings),
         engine: info.engine(),
         tested_commit: info.origin.tested_commit.as_deref(),

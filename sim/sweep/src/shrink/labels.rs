@@ -13,11 +13,10 @@ pub const NEEDED: &str = "  # this run depends on it";
 /// The label of a line without which the same check fails for a different reason: an expectation
 /// has lost its context, or the run fails even without its injected bug.
 const KEPT: &str = "  # kept: without it, the same check fails for a different reason";
-/// The label of a line that was not tested.
-const UNTRIED: &str = "  # not tried: the budget ran out";
 
 impl ShrinkSearch<'_> {
     /// Returns the file of the best plan, with a comment on each line that says whether the run depends on it.
+    /// The lines that the budget does not reach get no comment.
     pub fn labelled(&mut self) -> ReproFile {
         self.center_amounts();
         self.settings();
@@ -45,7 +44,9 @@ impl ShrinkSearch<'_> {
             let at = (amount.listed, amount.line);
             let begins = if last == Some(at) { "; " } else { "  # " };
             last = Some(at);
-            let label = self.range(&brief, amount);
+            let Some(label) = self.range(&brief, amount) else {
+                break;
+            };
             let line = if amount.listed {
                 &mut labelled.lists[amount.line]
             } else {
@@ -76,7 +77,7 @@ impl ShrinkSearch<'_> {
 
     fn needs(&mut self, without: &ReproFile) -> &'static str {
         if self.case.should_stop() {
-            return UNTRIED;
+            return "";
         }
         match self.case.uncached_trial(&without.clone().into()) {
             Some((plan, trial)) if self.case.is_reproduced_by(&plan, &trial) => {
@@ -128,20 +129,18 @@ impl ShrinkSearch<'_> {
         Some(tried.is_some_and(|(plan, trial)| self.case.is_reproduced_by(&plan, &trial)))
     }
 
-    /// Returns the label that gives the range of values over which an amount still fails.
-    fn range(&mut self, brief: &ReproFile, amount: &Amount) -> String {
-        let Some((ends, beyond)) = self.ends(brief, amount) else {
-            return UNTRIED.trim_start_matches("  # ").to_owned();
-        };
+    /// Returns the label that gives the range of values over which an amount still fails, unless the budget runs out.
+    fn range(&mut self, brief: &ReproFile, amount: &Amount) -> Option<String> {
+        let (ends, beyond) = self.ends(brief, amount)?;
         let [low, high] = ends.map(|end| amount.format(end));
-        if ends == [amount.value; 2] && !beyond.is_empty() {
+        Some(if ends == [amount.value; 2] && !beyond.is_empty() {
             format!(
                 "this run depends on it: does not fail at {}",
                 beyond.join(" or ")
             )
         } else {
             format!("free: fails from {low} to {high}")
-        }
+        })
     }
 
     /// Returns the lowest and highest tested values that fail, and the next values that do not.

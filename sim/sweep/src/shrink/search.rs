@@ -9,6 +9,7 @@ use synod_adapter::time::Instant;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
+use synod_reports::fingerprint::without_note;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::Strategy;
 use synod_scenario::plan::{Checks, Plan};
@@ -101,13 +102,17 @@ pub fn shrink(
     let ShrinkSearch {
         case, best, record, ..
     } = search;
-    let why = why(
+    let is_cut_short = case.should_stop();
+    let mut why = why(
         plan,
         &best,
         &case.goal.check,
         case.unhealed_replicas(&best, &record)
             .filter(|_| !case.trial(&edits::fully_healed(&best)).meets(&case.goal)),
     );
+    if is_cut_short {
+        why += " The budget ran out, so the lines without a comment are untested.";
+    }
     let sql = (case.spec.subject.workload()).and_then(|it| it.transactions()?.sql);
     let schedule = sql.map_or_else(Vec::new, |_| case.trial(&best).schedule);
     let repro_writer = case.repro_writer.with_outcome(&record);
@@ -165,7 +170,7 @@ fn for_single_run(plan: &Plan) -> Plan {
 fn title(from: &Plan, record: &RunRecord) -> String {
     let check = CHECKS.shown(record.check.as_deref().unwrap_or_default());
     let message = record.message();
-    let first = message.lines().next().unwrap_or_default();
+    let first = without_note(message).lines().next().unwrap_or_default();
     let first = first.trim_end_matches([':', ' ']);
     let mut short: String = first.chars().take(MESSAGE_MAX).collect();
     if short.len() < first.len() {

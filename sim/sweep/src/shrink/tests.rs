@@ -216,6 +216,12 @@ fn first_failing_candidate_wins_for_any_number_of_threads() {
 fn exhausted_budget_still_gives_a_failing_plan() {
     let (shrunk, better) = shrunk(1, 40_000);
     assert!(!shrunk.is_done && goal().is_met(&shrunk.record));
+    assert_eq!(
+        shrunk.file.matches("budget ran out").count(),
+        1,
+        "{}",
+        shrunk.file
+    );
     assert!(
         !better.is_empty() && shrunk.spent.events < 160_000,
         "{:?}",
