@@ -287,7 +287,10 @@ pub(crate) fn run(
         }
         print_stderr(&match &arguments.out {
             Some(out) => format!("View: {}", out.join(HTML_REPORT_FILE).display()),
-            None => format!("Draw with: {} replay {named} --out run", own_command()),
+            None => format!(
+                "Write a report with: {} replay {named} --out run",
+                own_command()
+            ),
         });
     }
     Ok(exit_status(&replayed, &arguments.run))

@@ -271,13 +271,13 @@ fn a_failure_shows_the_log_the_replies_and_the_binary() {
 
 #[test]
 fn repeated_log_lines_do_not_hide_an_earlier_one() {
-    let lines = "echo voter removed; for i in $(seq 30); do echo retry $i; done\n";
+    let lines = "echo time:0,removed; for i in $(seq 30); do echo time:$i,retry; done\n";
     let script = lines.to_owned() + &SERVER.replace("SECOND_BOOT", "1");
     let replay = "--server server.toml --no-trial replay s.toml --seed 0";
     let summary = run(server(&script, "").path(), replay).stdout;
     let (_, last) = summary.split_once("The last log lines").expect(&summary);
-    assert!(last.contains("voter removed"), "{summary}");
-    assert_eq!(last.matches("logs: retry").count(), 1, "{summary}");
+    assert!(last.contains(",removed"), "{summary}");
+    assert_eq!(last.matches(",retry").count(), 1, "{summary}");
 }
 
 #[test]

@@ -12,7 +12,9 @@ const LINE_CHARACTERS: usize = 220;
 
 /// Returns the words of `line` that have no digit, which its repetitions share.
 fn fixed_words(line: &Entry) -> Vec<&str> {
-    let words = line.text.split_whitespace();
+    // A line of JSON may have no spaces.
+    let words = line.text.split(|it: char| !it.is_alphanumeric());
+    let words = words.filter(|word| !word.is_empty());
     let fixed = words.filter(|word| !word.contains(|it: char| it.is_ascii_digit()));
     fixed.collect()
 }
