@@ -118,7 +118,8 @@ def links(report: Report) -> None:
     report.press("Escape", "Home")
     link = report.page.locator("#decisive a").first
     number = float(link.inner_text()[1:])
-    link.click()
+    # The page may save its previous view before it learns of the click.
+    link.evaluate("it => { it.click(); history.replaceState(null, '', '#event=0'); }")
     report.page.wait_for_url(re.compile(f"#event={number:.0f}&"))
     report.equal("a link selects its event", report.cursor(), number)
     report.page.locator("#node").select_option("1")

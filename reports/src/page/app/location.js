@@ -2,7 +2,7 @@
 
 /* global clear, cursor, filter, filtered, look, lookAt, page, pointNumbered, select, setAxis */
 /* global slotsOfKey, view, wanted, showDiagram, tell */
-/* global URLSearchParams, clearTimeout, history, location, setTimeout */
+/* global URL, URLSearchParams, clearTimeout, history, setTimeout */
 /* exported saveLocationSoon, loadLocation */
 
 // Browsers limit how often a page may replace its URL.
@@ -27,11 +27,12 @@ function saveLocationSoon() {
 }
 
 /**
- * Applies the URL's fragment.
+ * Applies the fragment of `url`. A pending save may have replaced the page's own URL already.
+ * @param {string} url
  * @returns {boolean} Whether it names an event.
  */
-function loadLocation() {
-  const values = new URLSearchParams(location.hash.slice(1));
+function loadLocation(url) {
+  const values = new URLSearchParams(new URL(url).hash.slice(1));
   /** @type {(name: string) => number | null} */
   const numberOf = (name) =>
     /^\d+$/.test(values.get(name) ?? "") ? Number(values.get(name)) : null;

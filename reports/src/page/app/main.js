@@ -219,7 +219,7 @@ function listen() {
     walk(event.shiftKey ? -1 : 1);
     byId("story").scrollIntoView({ block: "nearest" });
   });
-  window.addEventListener("hashchange", loadLocation);
+  window.addEventListener("hashchange", (event) => loadLocation(event.newURL));
   byId("key").addEventListener("change", (event) => {
     filter.key = event.target.value === "" ? null : [...slotsOfKey.keys()][Number(event.target.value)];
     filtered();
@@ -273,7 +273,7 @@ fillDetail(null);
 byId("axis").value = view.axis;
 listen();
 filtered();
-if (loadLocation()) redraw();
+if (loadLocation(location.href)) redraw();
 else if (page.violation) toViolation();
 else if (wanted.length > 0) {
   select(wanted[0]);
