@@ -87,7 +87,7 @@ impl JobReport {
 }
 
 /// Executes a job. `announce` is called with the scenario's name before the plan is built, so that
-/// a later hang or crash can be attributed to the run.
+/// a later hang or crash can be attributed to the run. Shrinking calls it again before each of its runs.
 ///
 /// # Errors
 /// Fails if the item's scenario is unknown or invalid.
@@ -95,7 +95,7 @@ pub fn execute(
     source: &mut dyn PlanSource,
     settings: &Settings,
     item: &Job,
-    announce: &mut dyn FnMut(&str),
+    announce: &(dyn Fn(&str) + Sync),
 ) -> Result<JobReport, HarnessError> {
     let invocation = Invocation::of_catalog();
     let started = invocation.cpu_time_of_runs();
@@ -218,6 +218,7 @@ pub fn execute(
                         budget,
                         source.purpose(&spec.plan),
                         progress.as_ref(),
+                        &|| announce(&scenario),
                     )
                 });
             let file = shrunk.as_ref().ok().map(|it| &it.file);
@@ -256,7 +257,7 @@ pub fn execute_one(
         target,
         keep,
     };
-    execute(source, settings, &job, &mut |_| ())
+    execute(source, settings, &job, &|_| ())
 }
 
 /// Returns the error with which the runner of the server `engine` has given up the run `record`.

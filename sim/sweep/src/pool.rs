@@ -120,7 +120,7 @@ impl WorkerPool<'_> {
     ) -> Result<(), HarnessError> {
         while !self.is_draining() {
             let Some(item) = next() else { break };
-            let report = execute(source, self.settings, &item, &mut |_| ())?;
+            let report = execute(source, self.settings, &item, &|_| ())?;
             if sink(report).is_break() {
                 break;
             }

@@ -68,7 +68,7 @@ pub fn trial_runner_for<'a>(
 }
 
 /// Shrinks a run on one thread, with a `budget` in events and no time limit. Each improvement is written
-/// into the folder `progress`.
+/// into the folder `progress`, and each run is preceded by a call of `announce`.
 ///
 /// # Errors
 /// Fails if the run cannot be written as a reproducer that fails in the same way.
@@ -79,6 +79,7 @@ pub(crate) fn shrink_and_save(
     budget: u64,
     purpose: Option<Purpose>,
     progress: Option<&OutputFolder>,
+    announce: &(dyn Fn() + Sync),
 ) -> Result<ShrinkResult, ShrinkError> {
     let mut save = |best: &Plan, case: &TrialRunner<'_>| {
         // An error shows when the final file is written.
@@ -89,7 +90,11 @@ pub(crate) fn shrink_and_save(
             )
         });
     };
-    let mut case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
+    let halt = || {
+        announce();
+        false
+    };
+    let mut case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &halt);
     case.repro_writer.keep_purpose(purpose);
     let Shrunk {
         file,

@@ -8,7 +8,7 @@
 //!
 //! | Line | Meaning |
 //! |---|---|
-//! | `start NUMBER SEED SCENARIO` | a job is about to run |
+//! | `start NUMBER SEED SCENARIO` | a run of the job is about to start, and its time limit with it |
 //! | `news JSON` | the state, the costs and the host's files of a server's runs, every second and after each job |
 //! | `log LENGTH` | followed by that many bytes: the next block of the job's event log |
 //! | `done JSON` | the job's [`JobReport`](crate::job::JobReport) |
@@ -38,7 +38,7 @@ pub(crate) const PROTOCOL_PREFIX: &str = "synod-worker ";
 /// A message from a worker to the coordinator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum WorkerMessage {
-    /// A job is about to run.
+    /// A run of a job is about to start.
     Start {
         /// The job's number.
         number: u64,
@@ -193,7 +193,7 @@ pub(crate) fn work_from(
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => 0,
         };
-        let done = execute(source.as_mut(), &settings, &item, &mut |scenario| {
+        let done = execute(source.as_mut(), &settings, &item, &|scenario| {
             send("start", &format!("{} {seed} {scenario}", item.number))
         });
         watchdog::set_step_logging(false);

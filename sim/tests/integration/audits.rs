@@ -38,7 +38,7 @@ fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) ->
             target: Target::Scenario(scenario.to_owned(), seed),
             keep,
         };
-        execute(source.as_mut(), settings, &item, &mut |_| ()).expect("the scenario yields a plan")
+        execute(source.as_mut(), settings, &item, &|_| ()).expect("the scenario yields a plan")
     };
     let found = (from..from + 400).find(|seed| {
         let record = run(*seed, Artifacts::Line).line.record;

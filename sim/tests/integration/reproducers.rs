@@ -6,6 +6,7 @@
 //! commit.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use synod_sweep::job::execute;
 use synod_sweep::scenario_source;
@@ -33,7 +34,7 @@ fn reproducers_from_earlier_builds_fail_the_same_check() {
             target: Target::Repro(file.display().to_string()),
             keep: Artifacts::Line,
         };
-        let report = execute(source.as_mut(), &settings, &item, &mut |_| ())
+        let report = execute(source.as_mut(), &settings, &item, &|_| ())
             .unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         let record = report.line.record;
         let origin = report.origin.expect("the file is a reproducer");
@@ -50,4 +51,21 @@ fn reproducers_from_earlier_builds_fail_the_same_check() {
     }
     assert!(files.len() >= 10, "only {} reproducers", files.len());
     assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
+}
+
+/// Each announcement restarts the time limit, which is that of one run.
+#[test]
+fn shrinking_announces_its_runs() {
+    let settings = Settings::default();
+    let mut source = scenario_source::open(&settings).expect("the scenario library loads");
+    let item = Job {
+        number: 0,
+        target: Target::Repro(files()[0].display().to_string()),
+        keep: Artifacts::Shrunk(20_000),
+    };
+    let announced = AtomicU32::new(0);
+    let count = |_: &str| _ = announced.fetch_add(1, Ordering::Relaxed);
+    let report = execute(source.as_mut(), &settings, &item, &count).unwrap();
+    assert!(matches!(report.shrunk, Some(Ok(_))), "{:?}", report.shrunk);
+    assert!(announced.into_inner() > 1);
 }
