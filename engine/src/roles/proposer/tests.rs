@@ -292,6 +292,20 @@ fn proposal_that_a_retransmission_overtakes_is_retransmitted_early() {
 }
 
 #[test]
+fn proposal_after_a_retransmitted_one_is_retransmitted_early() {
+    let (mut proposer, mut probe) = (leader(), FullProbe::default());
+    proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
+    proposer.start(Slot(1), Value::noop(), Mono(0), &mut probe);
+    let mut now = Mono(0);
+    for _ in 0..10 {
+        now = proposer.deadline().expect("proposals are in flight");
+        proposer.overdue(now, &mut probe);
+    }
+    proposer.on_chosen(Slot(0), now);
+    assert_eq!(proposer.deadline(), Some(now + proposer.resend));
+}
+
+#[test]
 fn later_proposals_count_as_lost_only_after_a_later_heartbeat_reply() {
     let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     let lost = |proposer: &mut Proposer, peer| {

@@ -145,6 +145,9 @@ impl Proposer {
     /// and Partridge, SIGCOMM '87). In any case, earlier proposals that were last sent before its
     /// last copy, or their acknowledgements, are presumed lost. They are retransmitted within two
     /// round trips of that copy, regardless of their backoff.
+    ///
+    /// After a retransmission, so is the first remaining proposal (as in RFC 6582). A follower whose window
+    /// is full takes only its first unapplied slot, and would otherwise get one slot per backoff.
     pub fn on_chosen(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
             if let Some(chosen) = lead.in_flight.remove(slot) {
@@ -154,10 +157,14 @@ impl Proposer {
                     lead.retransmit_timeout = timeout;
                 }
                 let soon = now + timeout;
-                let earlier = lead.in_flight.iter_mut().map(|(_, proposal)| proposal);
-                for overtaken in earlier.take_while(|proposal| proposal.since < chosen.since) {
-                    if overtaken.sent < chosen.sent && overtaken.resend_at > soon {
-                        overtaken.resend_at = soon;
+                for (at, (_, other)) in lead.in_flight.iter_mut().enumerate() {
+                    let is_earlier = other.since < chosen.since;
+                    let is_next = at == 0 && chosen.sent != chosen.since;
+                    if !is_earlier && !is_next {
+                        break;
+                    }
+                    if other.sent < chosen.sent || (is_next && other.sent == chosen.sent) {
+                        other.resend_at = other.resend_at.min(soon);
                         lead.resend_at = lead.resend_at.min(soon);
                     }
                 }
