@@ -3,7 +3,9 @@
 
 use super::open::OpenStore;
 use super::{Compaction, SpaceReport, StoreEvent};
-use crate::budget::{BLOCK_BYTES, Capacity, budget_for, room_of_budget, snapshot_length};
+use crate::budget::{
+    BLOCK_BYTES, Capacity, SpaceOffer, budget_for, room_of_budget, snapshot_length,
+};
 use crate::bugs::Bug;
 use crate::log::backoff::MAX_DELAY;
 use crate::log::disk::Disk;
@@ -184,16 +186,18 @@ impl OpenStore {
         probe: &mut impl Probe,
     ) -> Option<()> {
         let (pool, needs) = (disk.pool()?, inputs.needs);
-        let (old, most) = (self.space.goal, self.space.report.offer.most);
+        let (old, SpaceOffer { held, most, .. }) = (self.space.goal, self.space.report.offer);
+        // Even held space may have to go: a rise of the window can take the space of the snapshots, and the reverse.
         let wishes = [
+            inputs.wanted.meet(held),
             inputs.wanted,
             Capacity::new(inputs.snapshot_bytes.unwrap_or(0), 0),
             Capacity::new(0, needs.blocked_window.unwrap_or(0)),
         ];
-        let mut goal = (inputs.wanted.meet(self.space.report.offer.held)).join(inputs.required);
+        let mut goal = inputs.required;
         for wish in wishes {
             let both = goal.join(wish);
-            if both.room() <= most || self.holds(both, pool) {
+            if both.room() <= most || held.covers(both) || self.holds(both, pool) {
                 goal = both;
             }
         }
@@ -231,7 +235,7 @@ impl OpenStore {
             limit_bytes: share_bytes.max(needed).min(budget.unwrap_or(u64::MAX)),
         });
 
-        let (pool, held) = (disk.pool()?, self.space.report.offer.held);
+        let pool = disk.pool()?;
         let holds = |it: &Capacity| {
             probe.flip(
                 Bug::LogTakesSnapshotSpace,
