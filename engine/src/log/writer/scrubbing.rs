@@ -48,6 +48,8 @@ impl LogWriter {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> bool {
+        // The segment may hold the last copy, or be the only place for the next group.
+        self.last_copy = None;
         if self.is_last_segment(damaged) && self.replacement.is_none() {
             self.active = None;
             self.await_segment(disk, probe);
