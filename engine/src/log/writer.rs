@@ -312,7 +312,7 @@ impl LogWriter {
             }
             return;
         }
-        let limits = CopyLimits::of(disk);
+        let limits = self.copy_limits(disk);
         if !(self.queue.front()).is_some_and(|next| self.may_add(next, 0, limits)) {
             return self.is_blocked = true;
         }

@@ -28,32 +28,6 @@ pub(super) struct CopyLimits {
     group_bytes: u64,
 }
 
-impl CopyLimits {
-    #[inline]
-    pub(super) fn of(disk: &Disk<'_>) -> Self {
-        let unlimited = Self {
-            open_bytes: u64::MAX,
-            group_bytes: u64::MAX,
-        };
-        (disk.pool()).map_or(unlimited, |it| {
-            Self::with(it.log_lengths(), it.window_bytes())
-        })
-    }
-
-    /// Returns the limits with free files of these `lengths`, longest first. A file counts only as far as a
-    /// window of `window_bytes` requires it, because the pool may give up the rest.
-    #[inline]
-    fn with(lengths: &[u64], window_bytes: u64) -> Self {
-        match *lengths {
-            [_, copy, group, _, empty, ..] if empty >= BLOCK_BYTES => Self {
-                open_bytes: payload_bytes(copy.min(segment_length(2 * window_bytes))),
-                group_bytes: payload_bytes(group.min(segment_length(window_bytes))),
-            },
-            _ => Self::default(),
-        }
-    }
-}
-
 /// Returns the smallest window whose files can copy `open_bytes` of records, and a group of `group_bytes`.
 fn window_for(open_bytes: u64, group_bytes: u64) -> u64 {
     let least = |bytes| payload_bytes(segment_length(bytes) - BLOCK_BYTES) + 1;
@@ -66,6 +40,35 @@ const fn payload_bytes(length: u64) -> u64 {
 }
 
 impl LogWriter {
+    #[inline]
+    pub(super) fn copy_limits(&self, disk: &Disk<'_>) -> CopyLimits {
+        let unlimited = CopyLimits {
+            open_bytes: u64::MAX,
+            group_bytes: u64::MAX,
+        };
+        (disk.pool()).map_or(unlimited, |it| {
+            self.limits_with(it.log_lengths(), it.window_bytes())
+        })
+    }
+
+    /// Returns the limits with free files of these `lengths`, longest first. A file counts only as far as a
+    /// window of `window_bytes` requires it, because the pool may give up the rest.
+    #[inline]
+    fn limits_with(&self, lengths: &[u64], window_bytes: u64) -> CopyLimits {
+        let (copy, group) = match *lengths {
+            // A repair compacts nothing. The old log holds the space for a copy, and goes when the repair ends.
+            [group, _, empty, ..] if self.provisional_since > 0 && empty >= BLOCK_BYTES => {
+                (u64::MAX, group)
+            }
+            [_, copy, group, _, empty, ..] if empty >= BLOCK_BYTES => (copy, group),
+            _ => return CopyLimits::default(),
+        };
+        CopyLimits {
+            open_bytes: payload_bytes(copy.min(segment_length(2 * window_bytes))),
+            group_bytes: payload_bytes(group.min(segment_length(window_bytes))),
+        }
+    }
+
     /// Whether the free files could copy the log with `record`, in a group that has `group_bytes` so far.
     #[inline]
     pub(super) fn may_add(&self, record: &Record, group_bytes: usize, limits: CopyLimits) -> bool {
@@ -81,9 +84,9 @@ impl LogWriter {
         let Some(pool) = disk.pool() else {
             return Some(least.max(configured));
         };
-        let (lengths, present) = (pool.log_lengths(), CopyLimits::of(disk));
+        let (lengths, present) = (pool.log_lengths(), self.copy_limits(disk));
         let can_go = |at: &usize| {
-            let left = CopyLimits::with(
+            let left = self.limits_with(
                 &[&lengths[..*at], &lengths[*at + 1..]].concat(),
                 pool.window_bytes(),
             );

@@ -40,9 +40,10 @@ struct RepairState {
     /// reported it. That ballot is above `max_lost_ballot`, or [`Ballot::ZERO`] if the index comes
     /// from the salvaged log or from the promise.
     target: Option<(Ballot, Slot)>,
-    /// The last record that was copied to the new log. It must be durable before the repair ends,
-    /// because the old log is deleted then.
+    /// The last record that was copied to the new log. The end of the repair deletes the old log, so
+    /// this record must be durable first, unless the repair's snapshot has the slots below `copied_below`.
     last_copied_record: Lsn,
+    copied_below: Slot,
 }
 
 impl Repair {
@@ -72,13 +73,15 @@ impl Repair {
         core: &mut Core<impl Probe>,
         fx: &mut Effects,
     ) {
-        let is_open = core.acceptor.end().max(core.learner.chosen_end()) > core.chosen_below();
+        let copied_below = core.acceptor.end().max(core.learner.chosen_end());
+        let is_open = copied_below > core.chosen_below();
         let rewrites = core.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
         let last = rewrites.then(|| copy_open_slots(core, fx)).flatten();
         self.state = Some(RepairState {
             max_lost_ballot: core.promised(),
             target: chosen.map(|below| (Ballot::ZERO, below)),
             last_copied_record: last.unwrap_or(Lsn(0)),
+            copied_below,
         });
         if let Some((below, peer)) = chosen.zip(eras.catch_up_sources(core).iter().next()) {
             core.chosen_log.on_peer_commit_index(below, peer);
@@ -128,7 +131,9 @@ impl Repair {
         if is_harmless && !eras.is_isolated_spare(core) {
             state.target = Some((Ballot::ZERO, core.members.current().first_slot));
         }
-        let is_copied = core.outbox.is_record_durable(state.last_copied_record);
+        // The new log may lack the space for the copies while the old log exists.
+        let is_copied = applied >= state.copied_below
+            || core.outbox.is_record_durable(state.last_copied_record);
         let Some((_, end)) = state.target.filter(|_| is_copied) else {
             return false;
         };
@@ -192,6 +197,7 @@ impl Repair {
             max_lost_ballot,
             target: None,
             last_copied_record: Lsn(0),
+            copied_below: Slot(0),
         };
         Self { state: Some(state) }
     }
