@@ -5,7 +5,7 @@
 //! - The first unapplied slot is taken in addition to the others, so the log has at most two windows of open
 //!   records. A group has at most one window.
 //! - A boot copies the last group. A compaction copies the open records, and a boot may copy that copy. A crash loop
-//!   leaves two empty segments. These five files are free whenever the log writes a group.
+//!   leaves two empty segments. These five files are free whenever the log writes a group, except in a repair.
 //! - After a compaction, one file has the copy, and another takes the next value.
 //!
 //! The *room* of a capacity is `snapshot + 4 × window`, and its files take about twice that.
