@@ -90,6 +90,7 @@ pub(crate) fn shrink_and_save(
             )
         });
     };
+    // The search polls `halt` before each run.
     let halt = || {
         announce();
         false

@@ -43,6 +43,7 @@ struct RepairState {
     /// The last record that was copied to the new log. The end of the repair deletes the old log, so
     /// this record must be durable first, unless the repair's snapshot has the slots below `copied_below`.
     last_copied_record: Lsn,
+    /// One past the highest slot whose records were copied.
     copied_below: Slot,
 }
 
