@@ -76,18 +76,22 @@ impl Step {
     }
 
     /// Runs the step and prints its result, with its log if it failed. Returns whether it passed.
+    ///
+    /// The warnings of a passing step are printed too, because they name the checks that did not run.
     fn run(&mut self) -> bool {
         let log = Path::new(OUT).join(format!("{}.log", self.name));
         let started = Instant::now();
         let result = self.run_commands(&log);
         let (name, seconds) = (&self.name, started.elapsed().as_secs_f64());
+        let output = fs::read(&log).unwrap_or_default();
+        let output = String::from_utf8_lossy(&output);
         match &result {
-            Ok(()) => println!("== {name}: ok in {seconds:.1} s"),
-            Err(error) => {
-                let output = fs::read(&log).unwrap_or_default();
-                let output = String::from_utf8_lossy(&output);
-                println!("{output}{error:#}\n== {name}: FAILED in {seconds:.1} s");
+            Ok(()) => {
+                let lines = output.split_inclusive('\n');
+                let warnings: String = lines.filter(|line| line.starts_with("warning:")).collect();
+                println!("{warnings}== {name}: ok in {seconds:.1} s");
             }
+            Err(error) => println!("{output}{error:#}\n== {name}: FAILED in {seconds:.1} s"),
         }
         result.is_ok()
     }
