@@ -17,8 +17,8 @@ jobs:
       matrix:
         os: [ubuntu-24.04, macos-15]
     runs-on: ${{ matrix.os }}
-    # Without a cache, `--full` takes about 200 CPU minutes.
-    timeout-minutes: 180
+    # Without a cache, `--full` takes over 300 CPU minutes.
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v7
       # Clippy's warnings and the recorded instruction counts depend on the compiler.
