@@ -76,11 +76,12 @@ pub struct CrashPointsArgs {
     )]
     seed: u64,
     /// The maximum number of forks
+    // The default must cover the built-in scenarios, which `xtask ci --full` searches.
     #[arg(
         long,
         env = "SYNOD_LIMIT",
         value_name = "N",
-        default_value_t = 50_000,
+        default_value_t = 250_000,
         value_parser = units::count::<u64>(1..),
     )]
     limit: u64,
