@@ -98,7 +98,13 @@ fn files(root: &Path, folder: &Path, all: &mut BTreeMap<PathBuf, Vec<u8>>) {
         if entry.path().is_dir() {
             files(root, &path, all);
         } else {
-            let bytes = read(&entry.path());
+            let mut bytes = read(&entry.path());
+            // The manifest is a set, whose lines are in the order of the writes.
+            if entry.file_name() == ".synod-written" {
+                let mut lines = Vec::from_iter(bytes.split_inclusive(|byte| *byte == b'\n'));
+                lines.sort_unstable();
+                bytes = lines.concat();
+            }
             all.insert(path, bytes);
         }
     }

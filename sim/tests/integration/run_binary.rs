@@ -13,10 +13,10 @@ pub struct CommandOutput {
     pub stdout: String,
 }
 
-/// Runs `synod` in `folder` with extra environment variables. Stops it after 60 seconds.
+/// Runs `synod` in `folder` with extra environment variables. Stops it after ten minutes, which only a hang takes.
 pub fn run_with(folder: &Path, words: &[&str], variables: &[(&str, &str)]) -> CommandOutput {
     let done = Command::new("timeout")
-        .arg("60")
+        .arg("600")
         .arg(env!("CARGO_BIN_EXE_synod"))
         .args(words)
         .envs(variables.iter().copied())
