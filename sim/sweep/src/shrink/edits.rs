@@ -87,9 +87,8 @@ pub(crate) fn move_faults_to_nemesis(plan: &Plan) -> Plan {
     left
 }
 
-/// Returns plans in which one more fault has no `hold`, which saves a line. Such a fault lasts
-/// until the heal or is instantaneous. Returns none if the script has other kinds of step, which
-/// the new step could delay.
+/// Returns plans in which one more fault has no `hold`. Such a fault lasts until the heal or is
+/// instantaneous. Returns none if the script has other kinds of step, which the new step could delay.
 pub(crate) fn without_hold(plan: &Plan) -> Vec<Plan> {
     let begins = |step: &Step| match (&step.when, &step.verb) {
         (When::At(at), Verb::Inject { hold: None, .. }) => Some(*at),

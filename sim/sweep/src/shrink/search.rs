@@ -268,10 +268,22 @@ impl ShrinkSearch<'_> {
                 break !self.case.should_stop();
             }
         };
-        self.descend(|plan, _| edits::without_hold(plan));
+        self.holds();
         let numbered = edits::numbered_by_position(&self.best);
         self.take([numbered]);
         is_done
+    }
+
+    /// Drops each `hold` whose removal shortens the file. A fault without one moves to another place
+    /// in the file, so the faults may then need lines for their numbers.
+    fn holds(&mut self) {
+        self.descend(|plan, case| {
+            let lines = |plan: &Plan| case.repro_writer.minimal_file(plan).entry_line_count();
+            let before = lines(plan);
+            let all = edits::without_hold(plan).into_iter();
+            let all = all.flat_map(|other| [edits::numbered_by_position(&other), other]);
+            Vec::from_iter(all.filter(|other| lines(other) < before))
+        });
     }
 
     /// Returns the minimal file of the best plan.
