@@ -23,8 +23,8 @@ pub struct Effects {
     pub sends: Vec<(Destination, Message)>,
     /// Client replies to send now.
     pub replies: Vec<(ClientAddr, Reply)>,
-    /// Records to append to the log, oldest first. Each takes the next [`Lsn`], starting from 1 at
-    /// startup.
+    /// Records to append to the log, oldest first. Each takes the next [`Lsn`](crate::ids::Lsn),
+    /// starting from 1 at startup.
     pub records: Vec<Record>,
     /// A promise to make durable. It supersedes an earlier promise whose write has not started.
     pub promise: Option<Ballot>,

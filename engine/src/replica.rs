@@ -2,7 +2,7 @@
 //!
 //! Its inputs are typed messages, client requests, deadlines and disk completions, and its outputs
 //! are [`Effects`]. It never blocks: a reply that needs a durable write waits in the
-//! [outbox](crate::outbox).
+//! outbox.
 //!
 //! The replica only joins components. Each owns its state, borrows the Paxos `Core` and what else
 //! it needs, and returns a decision where another part must act. This file has the entry points. A

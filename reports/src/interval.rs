@@ -2,7 +2,7 @@
 //! to detect a bug.
 //!
 //! There are two medians. `synod hunt` continues after a detection, so it measures a rate, from
-//! which [`median_runs`] derives the median number of seeds. A trial of `cargo xtask explore` ends
+//! which `median_runs` derives the median number of seeds. A trial of `cargo xtask explore` ends
 //! at its first detection or its time limit, and its detection rate need not be constant, so
 //! [`median_time`] uses the Kaplan-Meier estimator.
 //!
