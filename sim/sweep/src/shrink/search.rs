@@ -268,7 +268,7 @@ impl ShrinkSearch<'_> {
                 break !self.case.should_stop();
             }
         };
-        self.holds();
+        self.drop_holds();
         let numbered = edits::numbered_by_position(&self.best);
         self.take([numbered]);
         is_done
@@ -276,7 +276,7 @@ impl ShrinkSearch<'_> {
 
     /// Drops each `hold` whose removal shortens the file. A fault without one moves to another place
     /// in the file, so the faults may then need lines for their numbers.
-    fn holds(&mut self) {
+    fn drop_holds(&mut self) {
         self.descend(|plan, case| {
             let lines = |plan: &Plan| case.repro_writer.minimal_file(plan).entry_line_count();
             let before = lines(plan);
