@@ -69,7 +69,12 @@ impl Extension {
         if let Some(heal_at) = self.heal_at {
             // The scenario's deadlines suit the state at its own heal, by which a backlog may have drained.
             // The added faults can keep a backlog even until then.
-            let extra = plan.heal.progress_within + (plan.heal.at - heal_at);
+            let mut extra = plan.heal.progress_within + (plan.heal.at - heal_at);
+            if plan.network.bandwidth > 0 {
+                // After an outage, the replicas send the uncommitted entries again. On a saturated link,
+                // that can take as long as the whole fault phase.
+                extra = extra + (plan.heal.at - Instant(0));
+            }
             plan.end.time += extra;
             plan.heal.progress_within = plan.heal.progress_within + extra;
             plan.heal.first_answer_within = plan.heal.first_answer_within + extra;

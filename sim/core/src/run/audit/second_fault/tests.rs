@@ -1,5 +1,6 @@
 //! Tests that a copy is the run of its extended plan.
 
+use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_scenario::form::Repro;
 use synod_scenario::load::parse;
@@ -93,8 +94,10 @@ fn a_copy_has_the_digest_of_the_file_of_its_extended_plan() {
 #[test]
 fn a_copy_that_reaches_the_planned_heal_gets_longer_deadlines() {
     let script_beyond_heal = "[[step]]\nat = '4s'\nsnapshot = 'r1'\n";
-    for (seed, script) in (0..6).zip(["", script_beyond_heal].into_iter().cycle()) {
-        let scenario = parse("test", &[SCENARIO, script].concat(), &[], &names()).unwrap();
+    let limited_bandwidth = "[network]\nbandwidth = '1MiB'\n";
+    let cases = [("", 0), (script_beyond_heal, 0), (limited_bandwidth, 3000)];
+    for (seed, (more, resend_ms)) in (0..9).zip(cases.into_iter().cycle()) {
+        let scenario = parse("test", &[SCENARIO, more].concat(), &[], &names()).unwrap();
         let spec = RunSpec::new(&Synod, draw(&scenario, seed));
         let mut trunk = Run::start(&spec, spec.checker());
         while trunk.world.acknowledged() == 0 {
@@ -107,6 +110,7 @@ fn a_copy_that_reaches_the_planned_heal_gets_longer_deadlines() {
         copy.heal_and_finish(&spec);
         let heal = &copy.run.plan.heal;
         let extra = spec.plan.heal.progress_within + (planned.at - heal.at);
+        let extra = extra + Span::from_millis(resend_ms);
         assert_eq!(heal.progress_within, planned.progress_within + extra);
         assert_eq!(
             heal.first_answer_within,
